@@ -24,10 +24,9 @@ DISCOVERY_SEEDS ?= 1-300
 JOIN_SEEDS ?= 1-60
 SECRET_SEEDS ?= 1-60
 OUTAGE_SEEDS ?= 1-200
-CROWD_SEEDS ?= 1-60
 # `make proof` runs the first of these seeds, and `make soak` all of them.
 PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-15 \
-  SECRET_SEEDS=1-6 OUTAGE_SEEDS=1-16 CROWD_SEEDS=1-5
+  SECRET_SEEDS=1-6 OUTAGE_SEEDS=1-16
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -211,8 +210,7 @@ conformance: debug go-etcd
 simulate: simulators
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(or $(MINUTES),1) && \
 	  $(SIMULATE) --joins --seeds $(JOIN_SEEDS) && $(SIMULATE) --restores --seeds $(RESTORE_SEEDS) && \
-	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS) && $(SIMULATE) --twice --secrets --seeds 1-2 --minutes 0.2 && \
-	  $(SIMULATE) --crowds --seeds $(CROWD_SEEDS),\
+	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS) && $(SIMULATE) --twice --secrets --seeds 1-2 --minutes 0.2,\
 	  $(SIMULATE) --twice --proxies 2 --seeds 1-8 --minutes 0.5 && $(SIMULATE) --scenes --seeds $(SCENE_SEEDS) && \
 	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && $(SIMULATE) --secrets --seeds $(SECRET_SEEDS) && \
 	  $(SIMULATE) --outages --seeds $(OUTAGE_SEEDS) && $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)

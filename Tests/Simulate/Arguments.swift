@@ -11,13 +11,12 @@ struct Arguments {
     case discovery = "--discovery"
     case secrets = "--secrets"
     case outages = "--outages"
-    case crowds = "--crowds"
     case benchmark = "--benchmark"
   }
 
   private static let usage: String = """
     usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N]
-                    [--scenes | --accidents | --restores | --joins | --discovery | --secrets | --outages | --crowds | --benchmark]
+                    [--scenes | --accidents | --restores | --joins | --discovery | --secrets | --outages | --benchmark]
                     [--twice] [--keep-going] [--loud] [--commit C]
     """
 

@@ -2,10 +2,10 @@
 # Shows that the simulator finds bugs. A copy of the source gets all of Mutations/*.patch, each behind a switch, and is built once. It then
 # runs with one mutant at a time until that is found: on ordinary seeds, and in the scenes, which are made for rare bugs. Mutants
 # named mirror-* and proxy-* run with outages and then with three proxies, accident-* with accidents, restore-* with restores, discovery-* with
-# faults of DNS, join-* with automatic membership, peer-port-* and secret-* with secrets, and crowd-*, turn-* and deferred-* with crowds.
+# faults of DNS, join-* with automatic membership, and peer-port-* and secret-* with secrets.
 # Without a mutant, nothing may be found.
 #
-#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 JOIN_SEEDS=1-200 SECRET_SEEDS=1-100 OUTAGE_SEEDS=1-100 CROWD_SEEDS=1-40 MINUTES=1 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 JOIN_SEEDS=1-200 SECRET_SEEDS=1-100 OUTAGE_SEEDS=1-100 MINUTES=1 SCRATCH=…
 #   mutants.sh none       only the run without a mutant
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -48,7 +48,6 @@ play_restores() { "$simulate" --restores --seeds "$seeds" > "$1" 2>&1; }
 play_discovery() { "$simulate" --discovery --seeds "$seeds" > "$1" 2>&1; }
 play_join() { "$simulate" --joins --seeds "${JOIN_SEEDS:-1-200}" > "$1" 2>&1; }
 play_secrets() { "$simulate" --secrets --seeds "${SECRET_SEEDS:-1-100}" > "$1" 2>&1; }
-play_crowds() { "$simulate" --crowds --seeds "${CROWD_SEEDS:-1-40}" > "$1" 2>&1; }
 play_proxies() { "$simulate" --outages --seeds "${OUTAGE_SEEDS:-1-100}" > "$1" 2>&1 && play "$1" --proxies 3; }
 play() {
   local first=${seeds%-*} last=${seeds#*-} middle
@@ -63,7 +62,7 @@ if [ ${#names[@]} = 0 ] || [ "$*" = none ]; then
   for patch in "$mutations"/*.patch; do names+=("$(basename "$patch" .patch)"); done
   if ! { play "$scratch/none.log" && play_proxies "$scratch/none.log" && play_accidents "$scratch/none.log" &&
     play_restores "$scratch/none.log" && play_discovery "$scratch/none.log" && play_join "$scratch/none.log" &&
-    play_secrets "$scratch/none.log" && play_crowds "$scratch/none.log"; }; then
+    play_secrets "$scratch/none.log"; }; then
     echo "found without any mistake:"; tail -3 "$scratch/none.log"; exit 1
   fi
   echo "without a mistake: nothing found in scenes $scenes and seeds $seeds"
@@ -78,7 +77,6 @@ for name in "${names[@]}"; do
   [[ $name = discovery-* ]] && how=play_discovery
   [[ $name = join-* ]] && how=play_join
   [[ $name = peer-port-* || $name = secret-* ]] && how=play_secrets
-  [[ $name = crowd-* || $name = turn-* || $name = deferred-* ]] && how=play_crowds
   if MUTANT=$name $how "$scratch/$name.log" || ! grep -q '^FINDING' "$scratch/$name.log"; then
     echo "MISSED  $name"; missed=$((missed + 1))
   else

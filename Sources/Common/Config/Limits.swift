@@ -12,8 +12,8 @@ extension Limits.Backup {
 
 extension Limits.Compaction {
   /// Pause between two slices while requests wait, so that commits do not crowd the log's syncs. This removes about
-  /// 100,000 rows a second, and more if writes add more. etcd 3.4 removes 1,000 rows, then waits for a commit and 10 ms.
-  package static var sliceInterval: TimeSpan { .milliseconds(1) }
+  /// 100,000 rows a second. etcd 3.4 removes 1,000 rows, then waits for a commit and 10 ms.
+  static var sliceInterval: TimeSpan { .milliseconds(1) }
 }
 
 extension Limits.Input {

@@ -23,21 +23,12 @@ extension JSONMessage {
   /// The message as one JSON object without spaces.
   package func json(_ style: JSONPrinter.Style = .gateway) -> Bytes {
     var output = ByteWriter()
-    appendJSON(style, to: &output)
-    return output.bytes
-  }
-
-  /// Appends what `json` returns.
-  package func appendJSON(
-    _ style: JSONPrinter.Style, to output: inout ByteWriter, drain: ((inout ByteWriter) -> Void)? = nil
-  ) {
-    WireWriter.withTemporary(count: encodedSize) {
-      encode(to: &$0)
-    } use: { bytes in
+    encoded().withSpan { bytes in
       do throws(DecodeError) {
-        try JSONPrinter(style, drain: drain).append(bytes, as: Self.descriptor, to: &output)
+        try JSONPrinter(style).append(bytes, as: Self.descriptor, to: &output)
       } catch { broken("\(Self.self) cannot be printed from its own bytes: \(error)") }
     }
+    return output.bytes
   }
 
   /// Creates a message from the first JSON value in `bytes`, as `JSONMapping` reads it.

@@ -15,13 +15,8 @@ package struct JSONPrinter {
   }
 
   private let style: Style
-  private let drain: ((inout ByteWriter) -> Void)?
 
-  /// - Parameter drain: called between the elements of a list. It may remove the output so far, in order to send it.
-  package init(_ style: Style = .gateway, drain: ((inout ByteWriter) -> Void)? = nil) {
-    self.style = style
-    self.drain = drain
-  }
+  package init(_ style: Style = .gateway) { self.style = style }
 
   /// Appends the message as one JSON object without spaces.
   package func append(
@@ -88,7 +83,6 @@ package struct JSONPrinter {
         var ahead = reader
         guard try ahead.tag() == field.tag else { break }
         reader = ahead
-        drain?(&output)
         output.append(0x2c)
       }
     }

@@ -5,36 +5,25 @@ extension [KeyValue] {
   ///
   /// - Parameter next: the link to the next page, if there is one.
   package func listText(next: String? = nil) -> Bytes {
-    var writer = JSONWriter(escapesHTML: false)
-    var isFirst: Bool = true
-    writer.member("kvs", &isFirst)
-    writer.array(self) { $0.writeListEntry(to: &$1) }
-    if let next {
-      writer.member("next", &isFirst)
-      writer.string(next)
-    }
-    writer.raw("}\n" as StaticString)
-    return writer.bytes
+    JSONValue(["kvs": .array(map(\.listEntry)), "next": next.map { .string($0) }]).serialized(
+      escapesHTML: false)
+      + [0x0A]
   }
 }
 
 extension KeyValue {
-  fileprivate func writeListEntry(to writer: inout JSONWriter) {
-    var isFirst: Bool = true
-    func field(_ name: StaticString, or encodedName: StaticString, _ bytes: Bytes) {
-      let text: String? = String(validating: bytes, as: UTF8.self)
-      writer.member(text == nil ? encodedName : name, &isFirst)
-      writer.string(text ?? Base64.encode(bytes))
+  fileprivate var listEntry: JSONValue {
+    .object([
+      Self.field("key", key), Self.field("value", value), .init("create_revision", .integer(createRevision)),
+      .init("mod_revision", .integer(modRevision)), .init("version", .integer(version)),
+    ])
+  }
+
+  private static func field(_ name: String, _ bytes: Bytes) -> JSONValue.Member {
+    if let text = String(validating: bytes, as: UTF8.self) {
+      .init(name, .string(text))
+    } else {
+      .init(name + "_base64", .string(Base64.encode(bytes)))
     }
-    func field(_ name: StaticString, _ number: Int64) {
-      writer.member(name, &isFirst)
-      writer.integer(number)
-    }
-    field("key", or: "key_base64", key)
-    field("value", or: "value_base64", value)
-    field("create_revision", createRevision)
-    field("mod_revision", modRevision)
-    field("version", version)
-    writer.endObject(isFirst)
   }
 }

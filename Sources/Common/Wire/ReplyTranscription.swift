@@ -4,8 +4,8 @@ import EtcdBase
 package struct ReplyTranscription {
   private let message: MessageDescriptor
   private let printer = JSONPrinter()
-  package private(set) var didBegin: Bool = false
-  package private(set) var isInList: Bool = false
+  private var didBegin = false
+  private var isInList = false
 
   /// The gateway must serve the method.
   package init(_ method: Method) { message = method.replyDescriptor }

@@ -41,11 +41,8 @@ extension Proposer {
 
   /// Asks the leader for the remaining time of a lease, and reads its keys from this member's store. `done` gets nil for a lease that does
   /// not exist. Without an answer, `failed` is called instead.
-  ///
-  /// - Parameter schedule: runs the step that copies the keys, now or later.
   package func timeToLive(
     _ request: LeaseTimeToLiveRequest, _ state: StateMachine, failed: @escaping () -> Void,
-    schedule: @escaping (@escaping () -> Void) -> Void = { $0() },
     _ done: @escaping (EncodedLease?) -> Void
   ) {
     ask([LeaseQuery(LeaseID(request.id), renews: false)]) { [unowned self] answers in
@@ -56,9 +53,7 @@ extension Proposer {
       guard request.keys else { return done(EncodedLease(times)) }
       awaitReadIndex { failure in
         guard failure == nil else { return failed() }
-        schedule {
-          done(state.lessor.exists(LeaseID(request.id)) ? EncodedLease(times, keysIn: state.store) : nil)
-        }
+        done(state.lessor.exists(LeaseID(request.id)) ? EncodedLease(times, keysIn: state.store) : nil)
       }
     }
   }

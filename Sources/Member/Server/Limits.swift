@@ -14,11 +14,6 @@ extension Limits.Backup {
   static var hashedBytesAtStop: Int64 { 16_000_000 }
 }
 
-extension Limits.Compaction {
-  /// Work that a compaction does without a pause for each row that is written meanwhile. A row is hashed, found in the index and removed.
-  static var rowsPerWrittenRow: Int { 4 }
-}
-
 extension Limits.History {
   /// The pause between two rounds in which the leader asks the members to prove the join secret. Each request costs a TLS handshake.
   static var proofInterval: TimeSpan { .seconds(1) }

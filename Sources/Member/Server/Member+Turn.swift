@@ -28,8 +28,8 @@ extension Member {
     context.completions.deliver()
   }
 
-  /// Called in each turn of the loop, before the deferred work.
-  func advance() {
+  /// Called at the end of each turn of the loop.
+  func endTurn() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
     if let join, let next = join.departure { stop(next == .removed ? .removed : .departed, then: next) }
@@ -39,28 +39,25 @@ extension Member {
     if exit == nil {
       services.sendRenewals()
       driver.run(apply: applyCommitted, handle)
-      housekeeping.replicaJobs.resume()
       proveCurrent(now: loop.now)
       settleGracefulExit()
-      // Before the deferred work, where a compaction may remove key-value pairs that these events need.
+      requests.responder.scheduler.step()
+      catchWatchersUp()
+      // Before the next slice of a compaction, which may remove key-value pairs that events need.
       services.deliverEvents()
-      requests.compactions.resume(hasWaitingCallers: replica.hasWaitingCallers)
+      requests.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
       services.ledger.trimmer.step()
       requests.admission.resumeWrites(now: loop.now)
-      hashes.resume()
+      hashes.step()
       housekeeping.commitIfFull()
     }
-  }
-
-  /// Called at the end of each turn of the loop.
-  func endTurn() {
-    let replica: Replica = driver.replica
     services.deliverEvents()
     v2API?.deliverEvents()
     services.settle(canServe: replica.canServe)
     ports.clients.flush()
     ports.peers.flush()
     driver.store.endTurn()
+    requests.responder.endTurn()
     // Requests made after `driver.run` must not wait for the next event of the loop.
     if replica.hasWork, exit == nil { loop.post {} }
   }
@@ -74,6 +71,13 @@ extension Member {
       log(.critical, "\(damage.reason). \(advice)")
       giveUp("\(damage.reason). \(advice)")
     }
+  }
+
+  private func catchWatchersUp() {
+    let hub = stateMachine.hub
+    guard hub.hasCatchingUp else { return }
+    hub.catchUp(from: stateMachine.store, into: &hub.output)
+    if hub.hasCatchingUp, !stateMachine.store.isHistoryWaitingForDisk { loop.post {} }
   }
 
   // MARK: Entries

@@ -122,9 +122,6 @@ final class Member {
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
       context, driver, requests, services, v2API, checks, ports, peers, costs, recorder)
-    services.ledger.trimmer.onRest = { [weak self] in
-      if let self, exit == nil { self.requests.admission.resumeWrites(now: self.loop.now) }
-    }
   }
 
   var settings: Settings { context.settings }
@@ -194,9 +191,7 @@ final class Member {
 
   /// Runs the loop until the member has ended. Then ends the threads and closes the files.
   func run(_ wake: Wake) {
-    loop.onEventsHandled = { [unowned self] in advance() }
     loop.onTurnEnd = { [unowned self] in endTurn() }
-    services.flushWatches { [unowned self] in ports.clients.flush() }
     withExtendedLifetime(wake.watch(on: loop) { [unowned self] in handleWake() }) { loop.run() }
     for server in ports.servers { server.close() }
     housekeeping.stop()
@@ -230,7 +225,6 @@ final class Member {
     }
     driver.carryOut(handle)
     requests.compactions.stop()
-    hashes.stop()
     requests.admission.stop()
     services.stop()
     certificates.stop()

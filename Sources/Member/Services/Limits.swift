@@ -2,8 +2,8 @@ import EtcdBase
 import EtcdV2Tree
 
 extension Limits.Auth {
-  /// Streams and watchers whose permissions are checked between two looks at the clock.
-  static var reviewedWatchersPerStep: Int { 128 }
+  /// Streams and watchers whose permissions are checked in one step after users or roles have changed: about a millisecond.
+  static var reviewedWatchersPerStep: Int { 2_000 }
 }
 
 extension Limits.Page {
@@ -12,6 +12,11 @@ extension Limits.Page {
 }
 
 extension Limits.Range {
+  /// Time of one turn of the loop for ranges answered at once. Further ones are treated like large ranges, so that a
+  /// read of one key does not wait behind very many of them.
+  static var immediateTimePerTurn: TimeSpan { .milliseconds(5) }
+  /// Time of one turn that all large ranges share.
+  static var slicedTimePerTurn: TimeSpan { .microseconds(300) }
   /// Rows, and bytes, computed between two looks at the clock.
   package static var stepRows: Int { 128 }
   package static var stepBytes: Int { 64 * 1024 }
@@ -40,29 +45,15 @@ extension Limits.Server {
 extension Limits.V2 {
   /// Watchers, about 300 bytes each and their connection. Another one is refused.
   static var watchers: Int { 100_000 }
-  /// Watchers that one step of deferred work visits.
-  package static var stepWatchers: Int { 32 }
-  /// Bytes of events after which such a step ends early.
-  static var stepBytes: Int { 64 * 1024 }
-  /// The longest listing that is kept for later requests.
-  static var keptListingBytes: Int { 16 * 1024 * 1024 }
-  /// How long it is kept.
-  static var keptListingTime: TimeSpan { .seconds(2) }
-  /// The longest time for which a long listing waits for memory. Clients that do not read would otherwise hold it up for good.
-  static var memoryWaitTime: TimeSpan { .seconds(1) }
-  /// How often it looks at the memory meanwhile.
-  static var memoryCheckInterval: TimeSpan { .milliseconds(20) }
+  /// Watchers notified per turn of the loop: a millisecond. Their event is encoded once.
+  static var notificationsPerTurn: Int { 500 }
   /// Memory that a watcher counts for, besides its path.
   static var watcherOverheadBytes: Int { 300 }
 }
 
 extension Limits.Watch {
-  /// Bytes of a stream's message that are printed as JSON in one step: some 10,000 deletions.
+  /// Bytes of a stream's message that are printed as JSON in one turn: some 10,000 deletions, or 3 ms.
   package static var printedBytes: Int { 256 * 1024 }
-  /// Pieces of events whose JSON is kept for other streams, and their bytes in both forms. That holds a slice of history, or one value of
-  /// the largest default size.
-  static var keptPrintedPieces: Int { 8 }
-  static var keptPrintedBytes: Int { 4 * 1024 * 1024 }
   /// Events of one response that a lock or an election decodes. Beyond it they read their keys anew.
   static var internalEvents: Int { 16_384 }
   /// Memory that a watcher counts for, besides its keys, if no other one has the same keys.

@@ -33,8 +33,7 @@ package final class AnswerSources {
     self.link = link
     forwarder = Forwarder(link, hasMetrics: settings.forwardsPages)
     memberList = ProxyMemberList(link, settings)
-    keyReads =
-      settings.servesKeys && settings.servesJSON ? KeyReads(link, hasTenants: features.hasTenants) : nil
+    keyReads = settings.servesKeys && settings.servesJSON ? KeyReads(link) : nil
     tenants = features.hasTenants ? Tenants(try .read(features.tenantsFile), link) : nil
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
     link.members.outage.onChange = { [unowned self] in verdictChanged() }
@@ -137,6 +136,7 @@ package final class AnswerSources {
     guard let mirrorHost else { return }
     mirrorHost.endTurn()
     watches?.endTurn()
+    mirror?.endTurn()
     v2Mirror?.endTurn()
   }
 

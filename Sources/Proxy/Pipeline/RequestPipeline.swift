@@ -176,13 +176,6 @@ package final class RequestPipeline: ExchangeHandler, Service {
     return server.isFinished ? nil : server
   }
 
-  /// Accounts for a `KeyRead` that takes part in the call of another one.
-  func countShared(_ head: CallHead, _ exchange: Exchange) {
-    head.route.callCount += 1
-    tenants?.countShared(head, exchange)
-    if !handlesCalls { sources.forwarder.countShared(exchange) }
-  }
-
   // MARK: The messages of a decoded call
 
   package func receive(_ message: ByteSpan, for server: ServerCall) throws(RPCStatus) {

@@ -1,6 +1,5 @@
 import EtcdBase
 import EtcdPolicy
-import EtcdTelemetry
 import EtcdWire
 
 /// One entry of the tenants file, and its state in this proxy. A reload keeps it unless its prefix or its readonly mode changes.
@@ -17,7 +16,6 @@ final class Tenant {
   let keys: TenantKeys
   private(set) lazy var rules: NamespaceRules = NamespaceRules(
     tenant: keys.prefix, forbidsWrites: entry.isReadOnly)
-  private(set) lazy var metricLabel: Bytes = ("tenant=" + MetricsText.quoted(entry.name)).bytes
   var counters: Counters = Counters()
   private(set) var watchCount: Int = 0
   var share: Budget.Share = Budget.Share()

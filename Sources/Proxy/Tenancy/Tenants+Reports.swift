@@ -49,66 +49,39 @@ extension Tenants {
 
   private func sendList(of tenants: [Tenant], _ exchange: Exchange) {
     guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
-    var list = JSONWriter()
-    var isFirst: Bool = true
-    list.member("revision", &isFirst)
-    list.integer(usage.revisions.current)
-    list.member("compactedRevision", &isFirst)
-    list.integer(usage.revisions.compacted)
-    list.member("problem", &isFirst)
-    list.string(usage.problem?.message ?? "")
-    list.member("tenants", &isFirst)
-    list.array(tenants) { write($0, to: &$1) }
-    list.endObject(isFirst)
-    exchange.respond(200, ["content-type": "application/json", "cache-control": "no-store"], body: list.bytes)
+    let list = JSONValue([
+      "revision": .integer(usage.revisions.current), "compactedRevision": .integer(usage.revisions.compacted),
+      "problem": .string(usage.problem?.message ?? ""), "tenants": .array(tenants.map(json)),
+    ])
+    exchange.respond(
+      200, ["content-type": "application/json", "cache-control": "no-store"], body: list.serialized())
   }
 
-  private func write(_ tenant: Tenant, to json: inout JSONWriter) {
+  private func json(_ tenant: Tenant) -> JSONValue {
     let (entry, counters, used) = (tenant.entry, tenant.counters, tenant.keys.quota.usage ?? Amount())
-    var isFirst: Bool = true
-    func text(_ name: StaticString, _ value: String) {
-      json.member(name, &isFirst)
-      json.string(value)
-    }
-    func flag(_ name: StaticString, _ value: Bool) {
-      json.member(name, &isFirst)
-      json.bool(value)
-    }
-    func number(_ name: StaticString, _ value: Int) {
-      json.member(name, &isFirst)
-      json.integer(Int64(value))
-    }
-    text("name", entry.name)
-    text("prefix", String(utf8: entry.prefix))
-    text("sameKeysAs", entry.sameKeysAs ?? "")
-    flag("isReadOnly", entry.isReadOnly)
-    json.member("users", &isFirst)
-    json.array(entry.users) { $1.string($0) }
-    flag("isMeasured", tenant.keys.quota.isCurrent(at: loop.now))
-    number("bytes", used.bytes)
-    number("maxBytes", entry.quota.bytes)
-    number("keys", used.keys)
-    number("maxKeys", entry.quota.keys)
-    number("leases", used.leases)
-    number("maxLeases", entry.quota.leases)
-    number("watches", tenant.watchCount)
-    number("maxWatches", entry.maxWatches)
-    number("writeBytesPerSecond", entry.writeBytesPerSecond)
-    number("compactedRevision", Int(tenant.keys.compactedRevision))
-    number("queued", tenant.queuedCount)
-    number("requests", counters.requests)
-    number("delayed", counters.delayed)
-    number("rejected", counters.overQuota + counters.overloaded)
-    json.endObject(isFirst)
+    return JSONValue([
+      "name": .string(entry.name), "prefix": .string(String(utf8: entry.prefix)),
+      "sameKeysAs": .string(entry.sameKeysAs ?? ""),
+      "isReadOnly": .bool(entry.isReadOnly), "users": JSONValue(strings: entry.users),
+      "isMeasured": .bool(tenant.keys.quota.isCurrent(at: loop.now)),
+      "bytes": .integer(used.bytes), "maxBytes": .integer(entry.quota.bytes),
+      "keys": .integer(used.keys), "maxKeys": .integer(entry.quota.keys),
+      "leases": .integer(used.leases), "maxLeases": .integer(entry.quota.leases),
+      "watches": .integer(tenant.watchCount), "maxWatches": .integer(entry.maxWatches),
+      "writeBytesPerSecond": .integer(entry.writeBytesPerSecond),
+      "compactedRevision": .integer(tenant.keys.compactedRevision), "queued": .integer(tenant.queuedCount),
+      "requests": .integer(counters.requests), "delayed": .integer(counters.delayed),
+      "rejected": .integer(counters.overQuota + counters.overloaded),
+    ])
   }
 
   // MARK: Metrics
 
   package func appendMetrics(to text: inout MetricsText) {
+    let labels = all.map { "tenant=" + MetricsText.quoted($0.entry.name) }
     func samples(_ label: String = "", _ value: (Tenant) -> Int?) {
-      let rest: Bytes = label.bytes
-      for tenant in all {
-        if let value = value(tenant) { text.sample(tenant.metricLabel, rest, UInt64(clamping: value)) }
+      for (tenant, own) in zip(all, labels) {
+        if let value = value(tenant) { text.sample(own + label, UInt64(clamping: value)) }
       }
     }
     // Shared keys are reported once, for the tenant that has the prefix.

@@ -68,13 +68,6 @@ package final class Tenants: ProxyState {
     return true
   }
 
-  /// Accounts for a request that gets the reply to the call with this head.
-  package func countShared(_ head: CallHead, _ exchange: Exchange) {
-    guard let user = head.tenantUser.map({ downcast($0, to: TenantUser.self) }) else { return }
-    user.tenant.counters.requests += 1
-    exchange.charge(to: ObjectIdentifier(head.rules))
-  }
-
   /// The user of the token, or else the name in the certificate, as at a member.
   func caller(token: String?, _ exchange: Exchange, orLater handler: any ExchangeHandler) -> TokenUsers.Answer?
   {

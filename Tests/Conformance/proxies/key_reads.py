@@ -36,10 +36,10 @@ def outcome(reply):
 class Wait:
     """A request that waits longer than the test does, so that only a change can end it."""
 
-    def __init__(self, front, target, tag=None, fields=()):
+    def __init__(self, front, target, tag=None):
         self.name = front.name
         self.socket = socket.create_connection(("127.0.0.1", front.port), 2 * PATIENCE)
-        self.socket.sendall(request_text("GET", target + "&?"["?" not in target] + "wait=1h", fields=[*fields, *[("If-None-Match", tag)] * bool(tag)]))
+        self.socket.sendall(request_text("GET", target + "&?"["?" not in target] + "wait=1h", fields=[("If-None-Match", tag)] * bool(tag)))
 
     def result(self):
         with self.socket:
@@ -150,44 +150,6 @@ def departures(score):
         score.equal(front.name + ": a drain ends waits without an error", [wait.result() for wait in staying], [304] * 3)
 
 
-def crowd(score):
-    member, direct, started = start(sources=("plain", "shared", "mirror"), mirror_flags=["--mirror-user=root:secret"])
-    for number in range(3):
-        direct.call("KV/Put", key=b"/l/%d" % number, value=b"x" * 100_000)
-    for name, permission in (("app", {"key": b"/l/", "range_end": b"/l0"}), ("guest", {"key": b"/l/0"})):
-        direct.call("Auth/UserAdd", name=name, password="secret")
-        direct.call("Auth/RoleAdd", name=name)
-        direct.call("Auth/RoleGrantPermission", name=name, perm=permission)
-        direct.call("Auth/UserGrantRole", user=name, role=name)
-    enable_users(direct)
-    root = [("token", direct.call("Auth/Authenticate", name="root", password="secret").token)]
-    target, count = "/kv/l/?prefix", 300
-    app, guest = [("Authorization", basic("app"))], [("Authorization", basic("guest"))]
-
-    def ranges():
-        return member.metric('grpc_server_started_total{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"}')
-    for front in started:
-        assert until(lambda front=front: front.get(target, authorization=basic("guest")).status == 403), front.name
-        tag = front.get(target, authorization=basic("app")).get("etag")
-        wanted = requests_made(front) + count * (2 if front.source == "plain" else 1)
-        waits = [Wait(front, target, tag, app) for _ in range(count)]
-        assert until(lambda front=front, wanted=wanted: requests_made(front) >= wanted), front.name
-        score.check(front.name + ": a crowd needs few watches", member.metric(WATCHERS) < 10, member.metric(WATCHERS))
-        # The first clients have opened the watches. One of the others asks for more than its socket holds, and reads nothing.
-        for wait in waits[:20]:
-            wait.socket.close()
-        deaf, *readers = waits[20:]
-        deaf.socket.sendall(request_text("GET", target, fields=app) * 50)
-        before = ranges()
-        direct.call("KV/Put", metadata=root, key=b"/l/0", value=front.name.encode())
-        mixed = [Wait(front, target, tag, fields) for fields in (app, guest, ()) * 5]
-        expected = front.get(target, authorization=basic("app")).body
-        score.check(front.name + ": every reader gets the change", front.name.encode() in expected and all(wait.result() == expected for wait in readers))
-        score.equal(front.name + ": and no other user", [found == expected or found for found in map(Wait.result, mixed)], [True, 403, 401] * 5)
-        score.check(front.name + ": from few reads", ranges() - before < count / 3, ranges() - before)
-        score.check(front.name + ": the client that did not read has lost nothing", deaf.result() == expected)
-
-
 def failover(score):
     cluster = Cluster([OURS] * 3, STEADY + ["--unsafe-no-fsync"])
     for source in ("plain", "shared"):
@@ -294,4 +256,4 @@ def restrictions(score):
     score.check("the limits of a client", until(lambda: b"too many requests" in front.get("/kv/k").body))
 
 
-Score("key_reads").run([values, pages, waits, departures, crowd, failover, replaced_cluster, passwords, tenants, restrictions])
+Score("key_reads").run([values, pages, waits, departures, failover, replaced_cluster, passwords, tenants, restrictions])

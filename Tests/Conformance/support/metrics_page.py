@@ -36,8 +36,7 @@ SECTIONS = [
      ["MetricFamilies+Network"]),
     ("Member: gRPC", "`grpc_server_handling_seconds` requires `--metrics=extensive`. On a member, `etcd_grpc_proxy_*` is always 0.",
      ["MetricFamilies+Calls"]),
-    ("Member: process", "The `go_*` metrics report the nearest equivalents of Go's runtime statistics. Resident private memory counts as allocated.",
-     ["MetricFamilies+Process"]),
+    ("Member: process", "The `go_*` metrics report the nearest equivalents of Go's runtime statistics.", ["MetricFamilies+Process"]),
     ("Members and proxies: configuration", "See [Reload and upgrade a proxy](reload.md).", ["ReloadStatus"]),
     ("Members and proxies: tracing", "Exported only with [`--enable-distributed-tracing`](tracing.md).", ["SpanQueue"]),
     ("Waiting member", "A process with [`--join`](join.md) exports these metrics until it serves clients. Before a process has opened its data,\n"

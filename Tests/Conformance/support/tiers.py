@@ -38,7 +38,7 @@ PROXIES = [
     *each("proxy_operation", "probes reload_mode earlier_release changed_defaults"), *each("member_roles", "promotion only_a_learner"),
     *each("proxy_saved_state", "shared_directory failed_write"),
     *each("set_aside_copy", "copy_keys_back one_copy changed_flags no_credentials secured_cluster full_disk"),
-    *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values crowd tenants"),
+    *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
     *each("tenant_history", "no_more_than_needed only_for_writes"),
     *each("namespace_replies", "relative_keys empty_key"),
     *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),

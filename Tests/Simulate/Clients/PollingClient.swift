@@ -35,9 +35,11 @@ final class PollingClient {
   }
 
   private func check(_ stream: Stream) {
+    let listed =
+      (try? JSONValue(parsing: stream.body))?["kvs"]?.array?.compactMap { $0["value"]?.string?.bytes } ?? []
     let values =
       stream.status == 304
-      ? known?.values ?? [] : stream.status == 404 ? [] : key == nil ? stream.listedValues : [stream.body]
+      ? known?.values ?? [] : stream.status == 404 ? [] : key == nil ? listed : [stream.body]
     let range = key.map { KeyRange($0) } ?? KeyRange(Keys.all.start, Keys.all.end)
     let window = truth.window(of: stream.attempt, staleSeconds: stream.staleSeconds)
     let matches = { (state: State) in state.pairs.filter { range.contains($0.key) }.map(\.value) == values }
@@ -52,12 +54,5 @@ final class PollingClient {
     }
     counts.add("polls")
     known = stream.headers["etag"].map { ($0, values) }
-  }
-}
-
-extension Stream {
-  /// The values in a list from `/kv/`.
-  var listedValues: [Bytes] {
-    (try? JSONValue(parsing: body))?["kvs"]?.array?.compactMap { $0["value"]?.string?.bytes } ?? []
   }
 }

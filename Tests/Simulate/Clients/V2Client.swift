@@ -70,7 +70,10 @@ final class V2Client {
     let isQuorum = chance.oneIn(2)
     let stream = caller.fetch("GET", "/v2/keys/app?recursive=true&quorum=\(isQuorum)")
     guard stream.failure == nil, stream.status == 200 else { return stream }
-    let values = stream.v2Values
+    var values: [String: String] = [:]
+    for node in (try? JSONValue(parsing: stream.body))?["node"]?["nodes"]?.array ?? [] {
+      values[String(node["key"]?.string?.dropFirst("/app/".count) ?? "")] = node["value"]?.string
+    }
     let window = truth.window(of: stream.attempt, mayBeStale: !isQuorum, staleSeconds: stream.staleSeconds)
     expect(
       truth.explains(window) { $0.v2Values == values },
@@ -95,15 +98,6 @@ final class V2Client {
 }
 
 extension Stream {
-  /// The values in a listing of the v2 directory `/app`.
-  var v2Values: [String: String] {
-    var values: [String: String] = [:]
-    for node in (try? JSONValue(parsing: body))?["node"]?["nodes"]?.array ?? [] {
-      values[String(node["key"]?.string?.dropFirst("/app/".count) ?? "")] = node["value"]?.string
-    }
-    return values
-  }
-
   /// 0 unless a mirror has marked the response as stale.
   var staleSeconds: UInt64 { headers["etcd-stale-seconds"].flatMap { UInt64($0) } ?? 0 }
 }

@@ -74,15 +74,9 @@ struct OverloadDrill {
     }
     while now < end {
       world.noteDisturbance()
-      let sentAt = now
       let renewal = caller.renew(lease, on: &stream, timeout: Self.patience)
       let read = bottleneck == .links ? reader.run(Self.unusedKey, timeout: Self.patience).failure : nil
       if world.plan.hasPriorities, leader.replica?.node.term != term { return }
-      guard hasPromptQuorum(leader, since: sentAt) else {
-        counts.add("overloads of the links to a leader")
-        // The lease may have expired.
-        return
-      }
       expect(
         renewal.value == true || !Self.promisesRenewals,
         "overloaded \(bottleneck) cost a renewal at \(caller.endpoint.name): \(renewal)\n\(world.summary)")
@@ -91,16 +85,6 @@ struct OverloadDrill {
       counts.add("checks under overload")
       caller.wait(atMost: .milliseconds(500))
     }
-  }
-
-  /// Other clients can send large values through the followers that are not flooded, whose responses then queue as well.
-  private func hasPromptQuorum(_ leader: MemberHost, since time: Instant) -> Bool {
-    let delayed = world.members.filter { member in
-      fabric.sockets.contains {
-        $0.route.from === member.machine && $0.route.to === leader.machine && $0.backlogEnd > time
-      }
-    }
-    return delayed.count * 2 < world.members.count
   }
 
   private static let unusedKey: TxnRequest = TxnRequest(

@@ -22,15 +22,13 @@ final class Machine {
   /// On average, one of this many readings of the clock takes milliseconds.
   let readsPerStall: Int = chance.among(300, 3_000, 100_000)
   /// The most that a turn takes if the loop has more work, such as the next slice of a deletion.
-  var longestBusyTurn: TimeSpan = chance.among(.microseconds(30), .milliseconds(2), .milliseconds(10))
+  let longestBusyTurn: TimeSpan = chance.among(.microseconds(30), .milliseconds(2), .milliseconds(10))
   /// On average, a thread is preempted before one of this many reads of a socket.
   let readsPerPreemption: Int = chance.among(30, 1_000, 100_000)
   /// The time that it takes to apply one entry, unless the machine is short of CPU.
   let usualApplyTime: TimeSpan = chance.among(.zero, .zero, .microseconds(50), .microseconds(300))
   /// Nil unless the machine is short of CPU.
   var slowApplyTime: TimeSpan?
-  /// The time of each write to a connection of its client port. It stands for the work of producing a reply.
-  var clientWriteTime: TimeSpan = .zero
   /// Added to the time that packets to and from its peers travel.
   var distance: TimeSpan = .zero
   /// Packets between machines in different zones take `Fabric.zoneDelay` longer. A machine without a zone is near all others.
@@ -50,7 +48,6 @@ final class Machine {
   }
 
   var applyTime: TimeSpan { slowApplyTime ?? usualApplyTime }
-  var clientReadTime: TimeSpan { TimeSpan(nanoseconds: clientWriteTime.nanoseconds / 50) }
   var hostName: String { name + ".test" }
 
   func unusedPort() -> UInt16 {

@@ -65,8 +65,6 @@ struct Plan {
 
   /// The run has neither faults nor the usual clients, so the `CredentialDrill` of its ending comes at once.
   var hasOnlyEnding: Bool = false
-  /// The run has the `CrowdDrill` in place of faults and the usual clients.
-  var hasCrowds: Bool = false
   /// Before the first fault, clients write more than the members or their links can handle.
   var beginsWithOverload: Bool = chance.oneIn(4)
   var faults: [Fault] = Plan.drawFaults()
@@ -81,7 +79,6 @@ struct Plan {
     switch arguments.mode {
     case .faults: if proxyCount >= 2, !usesLeasing, chance.oneIn(4) { pairMirrors() }
     case .outages: arrangeForOutages(proxyCount: max(arguments.proxies ?? 3, 2))
-    case .crowds: arrangeForCrowds()
     case .scenes: scene?.arrange(&self)
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
     case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
@@ -91,8 +88,6 @@ struct Plan {
     case .benchmark: arrangeForBenchmark()
     }
     if hasChurn { knobs[.deletionSliceKeys] = 1 }
-    // A step takes almost no simulated time, so a whole job would end in the turn in which it began.
-    if knobs[.deletionSliceKeys] != nil { knobs[.deferredNanoseconds] = 1 }
     hasWitness = hasWitness && memberCount > 1
     usesLeasing = usesLeasing && proxyCount > 0
     usesAuthentication = usesAuthentication && !usesLeasing
@@ -170,20 +165,6 @@ struct Plan {
     memberOptions = drawn.memberOptions
     memberOptions.keep(only: "bcrypt-cost", "auth-token", "auth-token-ttl", "max-concurrent-streams")
     pairMirrors()
-  }
-
-  private mutating func arrangeForCrowds() {
-    let drawn = self
-    simplify()
-    hasCrowds = true
-    proxyCount = 1
-    heartbeatInterval = .milliseconds(50)
-    usesAuthentication = drawn.usesAuthentication
-    hasTenants = false
-    memberOptions["bcrypt-cost"] = "4"
-    memberOptions["auth-token-ttl"] = "3600"
-    memberOptions["threads"] = chance.among("1", "1", "2")
-    for knob in [Knob.readSliceRows, .watchSliceRows] { knobs[knob] = drawn.knobs[knob] }
   }
 
   private mutating func arrangeForAccidents(proxyCount: Int) {

@@ -100,24 +100,6 @@ struct ProxyPlan {
     return plan
   }
 
-  /// `etcd proxy` without limits on its clients. It mirrors all keys, shares, or only forwards.
-  static func crowded() -> ProxyPlan {
-    var plan = ProxyPlan()
-    plan.traits.servesKV = true
-    plan.options.draw("threads", "1", "1", "2", odds: 1)
-    guard !chance.oneIn(4) else { return plan }
-    plan.options["share"] = "true"
-    plan.traits.shares = true
-    guard !chance.oneIn(3) else { return plan }
-    plan.options["mirror"] = "all"
-    plan.options["max-staleness"] = "10s"
-    if world.plan.usesAuthentication { plan.options["mirror-user"] = "root:root" }
-    plan.traits.hasMirror = true
-    plan.traits.maxStaleness = .seconds(10)
-    if chance.oneIn(2) { plan.setStale(seconds: 20) }
-    return plan
-  }
-
   /// The flags by which a proxy finds the cluster.
   private mutating func drawSource() {
     options["refresh-interval"] = chance.among("2s", "5s")

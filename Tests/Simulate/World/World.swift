@@ -96,7 +96,6 @@ final class World {
 
   private func drawProxy(_ number: Int) -> ProxyPlan {
     if plan.usesDiscovery { return .discovering() }
-    if plan.hasCrowds { return .crowded() }
     if let pair = plan.mirrorPair, number < 2 { return .paired(pair) }
     return ProxyPlan(
       behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: plan.mirrorsAll)
@@ -108,8 +107,7 @@ final class World {
     if let restores { return restores.play(until: end) }
     if let joins { return joins.play(for: span) }
     if let discovery { return discovery.play(until: end) }
-    if plan.hasCrowds { CrowdDrill().run() }
-    if plan.hasOnlyEnding || plan.hasCrowds { return Ending().run() }
+    if plan.hasOnlyEnding { return Ending().run() }
     secrets?.bootstrap()
     startClients()
     operatorProcess.spawn(OutageMonitor().run)

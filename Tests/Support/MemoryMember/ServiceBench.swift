@@ -57,11 +57,11 @@ final class ServiceBench {
   /// What a member does at the end of each turn, until nothing is left to do.
   func endTurn() {
     for _ in 0..<4 {
-      while loop.runDeferred() {}
+      replica.responder?.scheduler.step()
       services.sendRenewals()
       services.deliverEvents()
       services.settle(canServe: true)
-      hashes.resume()
+      hashes.step()
     }
   }
 }

@@ -7,11 +7,8 @@ package struct JSONWriter {
   /// `escapesHTML`: write `<`, `>` and `&` as `\u003c`, `\u003e` and `\u0026`, as Go does by default.
   package init(escapesHTML: Bool = true) { self.escapesHTML = escapesHTML }
 
-  /// Makes room for `count` bytes in all.
-  package mutating func reserve(_ count: Int) { bytes.reserveCapacity(count) }
-
   package mutating func raw(_ text: StaticString) { bytes.append(contentsOf: text.raw) }
-  package mutating func raw(_ text: String) { text.withSpan { bytes.append(contentsOf: $0) } }
+  package mutating func raw(_ text: String) { bytes.append(contentsOf: text.utf8) }
   package mutating func raw(_ more: Bytes) { bytes.append(contentsOf: more) }
   package mutating func raw(_ byte: UInt8) { bytes.append(byte) }
 
@@ -22,12 +19,9 @@ package struct JSONWriter {
   }
   package mutating func null() { raw("null" as StaticString) }
 
-  package mutating func string(_ text: String) { text.withSpan { string(utf8: $0) } }
-
-  /// - Parameter text: valid UTF-8.
-  package mutating func string(utf8 text: ByteSpan) {
+  package mutating func string(_ text: String) {
     raw(0x22)
-    escape(text)
+    text.withSpan { escape($0) }
     raw(0x22)
   }
 
@@ -98,16 +92,13 @@ package struct JSONWriter {
 extension JSONWriter {
   /// Starts a member of an object. The first one opens the object.
   package mutating func member(_ name: StaticString, _ isFirst: inout Bool) {
-    raw(isFirst ? "{\"" as StaticString : ",\"" as StaticString)
+    raw(isFirst ? "{\"" : ",\"")
     raw(name)
-    raw("\":" as StaticString)
+    raw("\":")
     isFirst = false
   }
 
-  package mutating func endObject(_ isEmpty: Bool) {
-    if isEmpty { raw(0x7b) }
-    raw(0x7d)
-  }
+  package mutating func endObject(_ isEmpty: Bool) { raw(isEmpty ? "{}" : "}") }
 
   package mutating func array<Element>(_ elements: [Element], _ write: (Element, inout JSONWriter) -> Void) {
     raw(0x5b)

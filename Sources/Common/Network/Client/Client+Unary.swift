@@ -4,38 +4,30 @@ import EtcdTLS
 import EtcdWire
 
 /// A method with one request and one reply, and its retry policy.
-package struct Unary<Query: WireMessage, Reply>: Sendable {
+package struct Unary<Query: WireMessage, Reply: WireMessage>: Sendable {
   package let method: EtcdWire.Method
   let policy: @Sendable (Query) -> RetryPolicy
-  fileprivate let decode: @Sendable (Bytes) -> Result<Reply, RPCFailure>
 
-  /// For a caller whose request does no harm if it is executed twice, or long after the call has ended.
-  package var repeatable: Unary { Unary(method: method, policy: { _ in .repeatable }, decode: decode) }
-
-  /// For a caller that wants the reply as it arrived.
-  package var undecoded: Unary<Query, Bytes> {
-    Unary<Query, Bytes>(method: method, policy: policy, decode: { .success($0) })
-  }
-}
-
-extension Unary where Reply: WireMessage {
   /// - Parameter path: `Service/Method`, in the package `etcdserverpb`.
   init(_ path: String, policy: @escaping @Sendable (Query) -> RetryPolicy) {
-    self.init(method: EtcdRPC.method("/etcdserverpb." + path), policy: policy, decode: { Client.decode($0) })
+    method = EtcdRPC.method("/etcdserverpb." + path)
+    self.policy = policy
   }
 
   init(_ path: String, _ policy: RetryPolicy = .once) { self.init(path, policy: { _ in policy }) }
-}
 
-extension RPCFailure {
-  package init(undecodable error: DecodeError) {
-    self.init(RPCStatus(.internalError, "grpc: failed to unmarshal the received message \(error)"))
+  private init(repeating method: EtcdWire.Method) {
+    self.method = method
+    policy = { _ in .repeatable }
   }
+
+  /// For a caller whose request does no harm if it is executed twice, or long after the call has ended.
+  package var repeatable: Unary { Unary(repeating: method) }
 }
 
 extension Client {
   /// Calls a method, and retries if `unary.policy` allows. Calls `done` once, after this method has returned.
-  package func call<Query: WireMessage, Reply>(
+  package func call<Query: WireMessage, Reply: WireMessage>(
     _ unary: Unary<Query, Reply>, _ query: Query, deadline: Instant?,
     requiresLeader: Bool = false, receiveBytes: Int = Limits.Client.receiveBytes,
     _ done: @escaping (Result<Reply, RPCFailure>) -> Void
@@ -49,7 +41,7 @@ extension Client {
     RetryingCall(
       client: self, method: unary.method, query: bytes, policy: unary.policy(query), options: options
     ) {
-      done($0.flatMap(unary.decode))
+      done($0.flatMap(Client.decode))
     }.start(attempt: 0)
   }
 
@@ -106,7 +98,8 @@ extension Client {
 
   package static func decode<Reply: WireMessage>(_ bytes: Bytes) -> Result<Reply, RPCFailure> {
     do throws(DecodeError) { return .success(try Reply(decoding: bytes)) } catch {
-      return .failure(RPCFailure(undecodable: error))
+      return .failure(
+        RPCFailure(RPCStatus(.internalError, "grpc: failed to unmarshal the received message \(error)")))
     }
   }
 

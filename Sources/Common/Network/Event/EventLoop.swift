@@ -2,8 +2,7 @@ import EtcdBase
 import EtcdPlatform
 import Glibc
 
-/// The event loop of one thread. A turn waits for events, runs their callbacks, the posted work and `onEventsHandled`, then gives
-/// `DeferredWork` its share of the time, and ends with `onTurnEnd`.
+/// The event loop of one thread. A turn waits for events, runs their callbacks, then the posted work, then `onTurnEnd`.
 ///
 /// Whatever uses a loop keeps it alive, so objects may be released in any order.
 package final class EventLoop {
@@ -12,16 +11,11 @@ package final class EventLoop {
   let thread: LoopThread = LoopThread()
   /// One read buffer for all sockets of the loop; its bytes are valid during a callback only.
   let scratch: UnsafeMutableRawBufferPointer
-  /// Runs once in each turn, before the deferred work. Propose, write and apply here what the turn has gathered.
-  package var onEventsHandled: (() -> Void)?
-  /// Runs once at the end of each turn. Flush here.
+  /// Runs once at the end of each turn. Propose, write and flush here what the turn has gathered.
   package var onTurnEnd: (() -> Void)?
 
   private var posted: [() -> Void] = []
-  private var deferred: DeferredQueue = DeferredQueue()
-  private var turnStart: Instant = Instant(nanoseconds: 0)
-  private var isInTurn: Bool = false
-  package private(set) var isStopping = false
+  private var isStopping = false
   private var cachedNow = Instant(nanoseconds: 0)
   private var isNowStale = true
   /// The start of the previous turn, or an earlier time. Bytes of connections accepted since then may not be read yet.
@@ -56,16 +50,7 @@ package final class EventLoop {
   /// Separate, so that `now` stays small enough to be inlined.
   @inline(never) private func readClock() {
     cachedNow = System.now
-    if isNowStale { turnStart = cachedNow }
     isNowStale = false
-  }
-
-  /// The turn has lasted so long that only urgent or small work may still begin. This reads the clock.
-  package var isTurnSpent: Bool { isTurnSpent(at: isNowStale ? now : clock) }
-
-  /// The same for a caller that has just read the clock.
-  package func isTurnSpent(at time: Instant) -> Bool {
-    isInTurn && !isNowStale && time - turnStart > Limits.Turn.promptTime
   }
 
   /// The monotonic clock, read now. For work that limits how long it holds the loop.
@@ -92,13 +77,9 @@ package final class EventLoop {
   package func turn(waits: Bool) {
     previousTurn = cachedNow
     isNowStale = true
-    isInTurn = true
-    poller.poll(waits: waits && posted.isEmpty && deferred.isEmpty && !isStopping)
+    poller.poll(waits: waits && posted.isEmpty && !isStopping)
     runPosted()
-    onEventsHandled?()
-    runDeferred()
     onTurnEnd?()
-    isInTurn = false
     turns &+= 1
   }
 
@@ -108,41 +89,17 @@ package final class EventLoop {
     isStopping = true
   }
 
-  /// Drops the pending work and the callbacks, whose objects would keep the loop and themselves alive. Call it when the loop will not run again.
+  /// Drops the posted work and `onTurnEnd`, whose objects would keep the loop and themselves alive. Call it when the loop will not run again.
   package func close() {
-    onEventsHandled = nil
     onTurnEnd = nil
     // Releasing them may post more.
-    while !posted.isEmpty || !deferred.isEmpty {
-      _ = exchange(&posted, with: [])
-      _ = exchange(&deferred, with: DeferredQueue())
-    }
+    while !posted.isEmpty { _ = exchange(&posted, with: []) }
   }
 
   /// Runs `work` in the next turn at the latest, before its end.
   package func post(_ work: @escaping () -> Void) {
     thread.assertIsCurrent()
     posted.append(work)
-  }
-
-  /// Runs `step` as deferred work until it returns false. A job that runs again and again is a `DeferredWork`.
-  package func deferSteps(_ step: @escaping () -> Bool) {
-    thread.assertIsCurrent()
-    deferred.append(DeferredQueue.Job(step: step))
-  }
-
-  /// Gives the deferred work its share of this turn: at least one step. Returns whether some is left.
-  @discardableResult
-  package func runDeferred() -> Bool {
-    guard !deferred.isEmpty else { return false }
-    var time: Instant = isNowStale ? now : clock
-    let end: Instant = time + DeferredQueue.share(beside: time - (deferred.stoppedAt ?? turnStart))
-    while time < end, let job = deferred.takeFirst() {
-      if job.step() { deferred.append(job) }
-      time = clock
-    }
-    deferred.stoppedAt = deferred.isEmpty ? nil : time
-    return !deferred.isEmpty
   }
 
   private func runPosted() {

@@ -76,15 +76,3 @@ extension Limits.Server {
   /// checking this many takes less than a millisecond. Listening sockets and the store are opened early, so they have low numbers.
   static var probedDescriptors: Int { 65_536 }
 }
-
-extension Limits {
-  /// One iteration of an event loop. A small request waits for at most two of them.
-  package enum Turn {
-    /// After this much of a turn, further work is deferred unless it is urgent or small.
-    package static var promptTime: TimeSpan { .milliseconds(2) }
-    /// The time for deferred work in a quiet turn. A request that arrives meanwhile waits for it.
-    static var leastDeferredTime: TimeSpan { .microseconds(300) }
-    /// Sending what deferred work has produced counts as other work, so without a limit the turns could grow without end.
-    static var mostDeferredTime: TimeSpan { .milliseconds(4) }
-  }
-}

@@ -175,7 +175,7 @@ package final class Socket {
 
   /// Leaves in `bytes` what the system does not take.
   @inline(__always)
-  package func send(from bytes: inout ByteSpan) -> Sent {
+  private func send(from bytes: inout ByteSpan) -> Sent {
     guard isOpen else { return .failed(errno: EBADF) }
     loop.thread.assertIsCurrent()
     while bytes.count > 0 {

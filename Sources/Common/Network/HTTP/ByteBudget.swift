@@ -8,8 +8,6 @@ package final class ByteBudget {
   private let tight: Int
   private let limit: Int
   package private(set) var used = 0
-  /// The part of `used` that is in `SharedBody`s.
-  private var sharedBytes: Int = 0
   /// Ends the call or connection that holds most.
   package var relieve: (() -> Void)?
   /// Connections closed because too many bytes were held.
@@ -23,24 +21,6 @@ package final class ByteBudget {
   }
 
   package var isTight: Bool { used >= tight }
-
-  package var tightBytes: Int { tight }
-
-  /// Producers of further large `SharedBody`s should wait, and replies that their clients do not read end early.
-  package var isFullOfSharedBodies: Bool { sharedBytes >= (isTight ? tight / 4 : tight / 4 * 3) }
-
-  func changeShared(by count: Int) {
-    sharedBytes += count
-    change(by: count)
-  }
-
-  /// How much of a `SharedBody` a connection may copy at a time. The piece stays in memory if the client stops reading, so pieces shrink as
-  /// memory fills: ten thousand such clients do not make it tight.
-  var sharedPieceBytes: Int {
-    min(
-      max((tight / 2 - used) / 512, Limits.Connection.smallestSharedPieceBytes),
-      Limits.Connection.sendBatchBytes / 2)
-  }
 
   @inline(__always)
   func change(by count: Int) {

@@ -46,17 +46,6 @@ package final class Exchange: MessageStream {
   package var report: ExchangeReport = ExchangeReport()
   var memory: RequestMemory = RequestMemory()
 
-  /// Decides `canSend`.
-  package var replyReader: ReplyReader = .client
-
-  package enum ReplyReader {
-    case client
-    /// The handler collects the reply of a call for its own use, so a client that does not read must not hold the call up.
-    case handler
-    /// The handler has what it needs, and is about to cancel the call.
-    case nobody
-  }
-
   /// Fields added to the head of every reply, except a gRPC error.
   package var replyFields = HeaderList()
 
@@ -112,7 +101,6 @@ package final class Exchange: MessageStream {
     block = nil
     userData = nil
     tag = 0
-    replyReader = .client
     report.reset()
     if !replyFields.isEmpty { replyFields.removeAll() }
     server = nil
@@ -123,10 +111,7 @@ package final class Exchange: MessageStream {
 // Called by handlers.
 extension Exchange {
   /// True if body bytes may be written now. If false, `exchangeDrained` follows.
-  package var canSend: Bool {
-    guard let server else { return false }
-    return replyReader == .client ? server.hasSpace(for: self) : replyReader == .handler
-  }
+  package var canSend: Bool { server?.hasSpace(for: self) ?? false }
 
   /// True if this connection, or all together, hold so many unsent bytes that a reply should be produced in small pieces.
   package var isCrowded: Bool { server?.isCrowded ?? false }
@@ -152,13 +137,6 @@ extension Exchange {
   package func respond(_ status: Int, _ headers: HeaderList, body: ByteSpan) {
     guard let server, !didSendHead else { return }
     server.respond(self, status, withReplyFields(headers), body: body)
-  }
-
-  /// A complete reply whose body is not copied for this exchange.
-  package func respond(_ status: Int, _ headers: HeaderList, sharing body: SharedBody) {
-    guard let server, !didSendHead else { return }
-    server.respond(self, status, withReplyFields(headers), sharing: body)
-    body.count(in: server.context.budget)
   }
 
   /// A complete reply without a body. Under HTTP/2 it is a single HEADERS frame, as gRPC requires for a reply without messages.

@@ -28,9 +28,6 @@ final class HTTP1Server {
   /// After an upgrade: bodies carry another protocol's bytes.
   private(set) var isUpgraded = false
 
-  /// The rest of the last reply, which follows the output. Nothing else may be written before it.
-  private(set) var sharedBody: SharedBody.Reader?
-
   /// The framing of the current reply's body.
   private enum ReplyBody: Equatable {
     case none, chunked, untilClose
@@ -51,24 +48,19 @@ final class HTTP1Server {
     return current.unconsumed < Int(Limits.HTTP2.streamWindowBytes) || current.didFinish
   }
   var wantsRead: Bool {
-    // The size of a head has its own limit.
-    guard let current else { return sharedBody == nil || held.count < Limits.Connection.pipelinedBytes }
+    guard let current else { return true }  // the size of a head has its own limit
     return held.count < Limits.Connection.pipelinedBytes
       && current.unconsumed < Int(Limits.HTTP2.streamWindowBytes)
   }
   /// A head has begun, or the first one is still to come.
-  var awaitsHead: Bool { current == nil && !isOver && sharedBody == nil && (!held.isEmpty || !hadRequest) }
+  var awaitsHead: Bool { current == nil && !isOver && (!held.isEmpty || !hadRequest) }
 
   /// The next request, or the end of the input, was not looked at because too much output was unsent.
   private var isInputHeldUp: Bool = false
-  var waitsForOutput: Bool { sharedBody != nil || hasBlockedProducers || isInputHeldUp && !isOver }
+  var waitsForOutput: Bool { hasBlockedProducers || isInputHeldUp && !isOver }
 
   private var hasBlockedProducers: Bool {
     current?.isBlocked == true && output.count <= Limits.Connection.outputLowWaterBytes
-  }
-
-  private var hasMuchOutput: Bool {
-    sharedBody != nil || output.count >= Limits.Connection.outputHighWaterBytes
   }
 
   func receive(_ bytes: ByteSpan) {
@@ -81,14 +73,8 @@ final class HTTP1Server {
     }
   }
 
-  /// - Parameter sharedBytes: the output is filled up to this size from a shared body.
-  func flush(sharedBytes: Int) {
+  func flush() {
     processHeld()
-    readSharedBody { bytes in
-      let count: Int = min(bytes.count, max(0, sharedBytes - output.count))
-      if count > 0 { output.append(bytes.extracting(..<count)) }
-      return count
-    }
     guard hasBlockedProducers, let current else { return }
     current.isBlocked = false
     context.handler.exchangeDrained(current)
@@ -132,7 +118,7 @@ final class HTTP1Server {
     do throws(HTTP1Fault) {
       while !isOver {
         // Begin no further request while the client does not read its replies.
-        let mustWait: Bool = current == nil && hasMuchOutput
+        let mustWait: Bool = current == nil && output.count >= Limits.Connection.outputHighWaterBytes
         isInputHeldUp = mustWait && (rest.count > 0 || hasInputEnded)
         if mustWait { break }
         let before = rest.count
@@ -169,7 +155,7 @@ final class HTTP1Server {
   }
 
   private func refuse(_ fault: HTTP1Fault) {
-    let wasAnswered = current?.didSendHead ?? (sharedBody != nil)
+    let wasAnswered = current?.didSendHead ?? false
     close()
     leavesInput = true
     if !wasAnswered { HTTP1Writer.refusal(output, fault) }
@@ -276,28 +262,6 @@ final class HTTP1Server {
     }
     complete(exchange)
   }
-
-  func respond(_ status: Int, _ headers: HeaderList, sharing body: SharedBody) {
-    guard body.bytes.count > Limits.Connection.smallestSharedPieceBytes else {
-      return body.bytes.withSpan { respond(status, headers, body: $0) }
-    }
-    guard let exchange = current, !exchange.didSendHead else { return }
-    begin(status, headers, exchange, length: body.bytes.count)
-    if case .length = replyBody {
-      sharedBody = SharedBody.Reader(body)
-      exchange.sentBytes = body.bytes.count
-    }
-    complete(exchange)
-  }
-
-  func readSharedBody(_ take: (ByteSpan) -> Int) {
-    guard let reader = sharedBody else { return }
-    reader.read(take)
-    if reader.remainingBytes == 0 { sharedBody = nil }
-  }
-
-  /// Only for a connection that ends: the client gets part of a reply.
-  func discardSharedBody() { sharedBody = nil }
 
   func sendHead(_ status: Int, _ headers: HeaderList) {
     guard let exchange = current, !exchange.didSendHead else { return }

@@ -16,8 +16,6 @@ extension Limits.Client {
 extension Limits.Connection {
   /// Long output is framed, encrypted and sent in batches of this size, which stay in the CPU's cache between these steps.
   package static var sendBatchBytes: Int { 128 * 1024 }
-  /// See `ByteBudget.sharedPieceBytes`. HTTP/1.1 copies a shared body up to this size at once, which saves a system call.
-  static var smallestSharedPieceBytes: Int { 4 * 1024 }
   /// Producers wait while a connection has more unsent output than this.
   package static var outputHighWaterBytes: Int { 1024 * 1024 }
   /// Waiting producers go on below this.
@@ -58,8 +56,6 @@ extension Limits.Connection {
   static var idleHTTP2Time: TimeSpan { .seconds(30 * 60) }
   /// A connection with waiting output that reads none of it for this long is dropped. A debugger's pause is shorter.
   package static var stalledOutputTime: TimeSpan { .seconds(5 * 60) }
-  /// The same for a reply with a shared body, while such bodies fill the memory and further replies wait for it.
-  static var stalledSharedBodyTime: TimeSpan { .seconds(10) }
   /// Time for open calls after a GOAWAY. No reply takes longer, and watches reconnect.
   static var goAwayTime: TimeSpan { .seconds(10) }
   /// Pipelined HTTP/1.1 input kept while an earlier request is served. Above it, the socket is not read.

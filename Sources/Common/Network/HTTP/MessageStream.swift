@@ -18,8 +18,6 @@ package class MessageStream: Listed {
 
   /// Body bytes that are not framed yet. HTTP/2 only: HTTP/1.1 writes straight to the connection.
   let pending = OutputBuffer()
-  /// Takes the place of `pending` in a complete reply. Nil once all of it is framed.
-  final var sharedBody: SharedBody.Reader?
   /// Trailers to send after the body.
   var trailersOut: TrailersOut = .none
   /// We have sent our head.
@@ -57,11 +55,6 @@ package class MessageStream: Listed {
     isBlocked = true
     return false
   }
-
-  final var hasUnsentBody: Bool { !pending.isEmpty || sharedBody != nil }
-
-  /// The memory for which the stream is responsible, with its share of a shared body.
-  final var chargedBytes: Int { h2.heldBytes + (sharedBody?.shareBytes ?? 0) }
 
   /// Prepares the object for another request. Keeps its buffers.
   func reset() {

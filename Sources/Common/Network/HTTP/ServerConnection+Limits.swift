@@ -32,10 +32,9 @@ extension ServerConnection {
   /// Divides those bytes and the ciphertext among the connection's clients; see `Exchange.client`. `each` may get a client repeatedly.
   private func forEachHolding(_ each: (_ client: ObjectIdentifier, _ bytes: Int) -> Void) {
     var rest = heldBytes + unsent.encryptedBytes
-    rest += h1?.sharedBody?.shareBytes ?? 0
-    if let h2, unsent.client != nil || h2.held.sharingStreams > 0 {
+    if unsent.client != nil, let h2 {
       for stream in h2.streams.all {
-        each(client(of: stream), stream.chargedBytes)
+        each(client(of: stream), stream.h2.heldBytes)
         rest -= stream.h2.heldBytes
       }
     }
@@ -94,8 +93,8 @@ extension ServerConnection {
   package func endLargestCall(of holder: ObjectIdentifier) -> Bool {
     let streams: [MessageStream] = h2?.streams.all ?? []
     let own = unsent.client == nil ? streams : streams.filter { client(of: $0) == holder }
-    guard let h2, !wantsClose, let greediest = own.max(by: { $0.chargedBytes < $1.chargedBytes }),
-      greediest.chargedBytes >= (own.count < streams.count ? 1 : Limits.Connection.smallestDroppedCallBytes)
+    guard let h2, !wantsClose, let greediest = own.max(by: { $0.h2.heldBytes < $1.h2.heldBytes }),
+      greediest.h2.heldBytes >= (own.count < streams.count ? 1 : Limits.Connection.smallestDroppedCallBytes)
     else {
       drop("too_much_held")
       return false
@@ -114,7 +113,6 @@ extension ServerConnection {
   package func drop(_ reason: StaticString) {
     guard !wantsClose else { return }
     context.budget.dropped += 1
-    h1?.discardSharedBody()
     if let h2 { h2.leaveAtOnce(.enhanceYourCalm, debug: reason) } else { end() }
     wantFlush()
   }
@@ -266,7 +264,6 @@ extension ServerConnection {
 
   func tickHTTP1() {
     guard let h1 else { return }
-    if h1.sharedBody?.isInTheWay(at: now) == true { return drop("too_much_held") }
     if let exchange = h1.current {
       // If the reply has begun, the request is a stream, which may pause.
       let mayRest = exchange.didSendHead && !exchange.didFinish && !h1.isUpgraded
@@ -288,19 +285,15 @@ extension ServerConnection {
       return wantFlush()
     }
     endStalledBodies(h2)
-    if h2.held.sharingStreams > 0, context.budget.isFullOfSharedBodies {
-      for stream in h2.streams.all where stream.sharedBody?.isInTheWay(at: now) == true { end(stream, h2) }
-    }
     let isStalled: Bool = deadlines.replies.isStalled(
-      h2.sentDataFrames, isExpected: h2.held.pendingBytes > 0 || h2.held.sharingStreams > 0,
-      for: Limits.Connection.stalledOutputTime, at: now
+      h2.sentDataFrames, isExpected: h2.held.pendingBytes > 0, for: Limits.Connection.stalledOutputTime, at: now
     )
     if isStalled { endStalledReaders(h2) }
   }
 
   /// Ends the replies that the client has not read for too long. Other calls, such as idle watches, go on.
   private func endStalledReaders(_ h2: H2Session) {
-    for stream in h2.streams.all where stream.hasUnsentBody { end(stream, h2) }
+    for stream in h2.streams.all where !stream.pending.isEmpty { end(stream, h2) }
     deadlines.replies = ProgressWatch()
   }
 

@@ -12,31 +12,15 @@ extension ServerConnection {
 
   func respond(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, body: ByteSpan) {
     if let h1 { return h1.respond(status, headers, body: body) }
-    guard beginCompleteReply(exchange, status, headers, length: body.count) else { return }
-    exchange.pending.append(body)
-    finish(exchange, .none)
-  }
-
-  func respond(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, sharing body: SharedBody) {
-    if let h1 { return h1.respond(status, headers, sharing: body) }
-    guard beginCompleteReply(exchange, status, headers, length: body.bytes.count) else { return }
-    h2?.attach(body, to: exchange)
-    finish(exchange, .none)
-  }
-
-  /// Sends the head under HTTP/2. Returns false if no body follows.
-  private func beginCompleteReply(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, length: Int)
-    -> Bool
-  {
     var headers = headers
     let hasBody = status >= 200 && status != 204 && status != 304
-    if hasBody, !headers.contains("content-length") { headers.add("content-length", String(length)) }
-    guard hasBody, length > 0, exchange.method != .head else {
-      respondHeadOnly(exchange, status, headers)
-      return false
+    if hasBody, !headers.contains("content-length") { headers.add("content-length", String(body.count)) }
+    guard hasBody, body.count > 0, exchange.method != .head else {
+      return respondHeadOnly(exchange, status, headers)
     }
     sendHead(exchange, status, headers)
-    return true
+    exchange.pending.append(body)
+    finish(exchange, .none)
   }
 
   /// A complete reply whose body is in `pending`.

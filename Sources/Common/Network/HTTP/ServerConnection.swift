@@ -29,15 +29,6 @@ package final class ServerConnection {
   /// The protocol, if it is known before the first byte.
   package enum Start { case sniff, http1, http2 }
 
-  package enum SharedBodyUse {
-    /// Copy the next piece to `output`.
-    case copy
-    /// The same under HTTP/2. Under HTTP/1.1 the owner calls `sendSharedOutput` instead.
-    case sendInPlace
-    /// Copy nothing, because the socket has not taken the previous piece.
-    case wait
-  }
-
   /// The way to the connection's end. A state is never followed by an earlier one.
   private enum State: Comparable {
     case open
@@ -105,12 +96,12 @@ package final class ServerConnection {
 
   // MARK: Called by the owner
 
-  /// Processes received bytes. Calls the handler for each event. With `later`, only keeps them for `receiveLater`.
-  package func receive(_ bytes: ByteSpan, at now: Instant, later: Bool = false) {
+  /// Processes received bytes. Calls the handler for each event.
+  package func receive(_ bytes: ByteSpan, at now: Instant) {
     guard state < .ending, bytes.count > 0 else { return }
     self.now = now
     deadlines.keepalive.heard(at: now)
-    if later || turn.hasLaterInput || turn.isUsedUp {
+    if turn.hasLaterInput || turn.isUsedUp {
       turn.laterInput.append(contentsOf: bytes)
     } else if turn.isLimited {
       receiveInPieces(bytes)
@@ -180,32 +171,22 @@ package final class ServerConnection {
   /// Fills `output` with what may be sent now. True when `output` holds bytes.
   ///
   /// - Parameter bodyBytes: roughly the most that HTTP/2 frames in this call. The rest `waitsForOutput`.
-  /// - Parameter sharedBodies: how to treat a `SharedBody`. What is left of it `waitsForOutput`.
   @discardableResult
-  package func flush(bodyBytes: Int = .max, sharedBodies: SharedBodyUse = .copy) -> Bool {
+  package func flush(bodyBytes: Int = .max) -> Bool {
     isFlushWanted = false
     turn.begunCount = 0
     withExtendedLifetime(self) {
       if let h2 {
-        h2.flush(bodyBytes: bodyBytes, sharedBytes: sharedBodies == .wait ? 0 : context.budget.sharedPieceBytes)
+        h2.flush(bodyBytes: bodyBytes)
         if unsent.hasWaiters { wakeOutputWaiters(h2) }
         if hasReservationWaiters { admitWaiters() }
       } else if let h1 {
-        h1.flush(sharedBytes: sharedBodies == .copy ? context.budget.sharedPieceBytes : 0)
+        h1.flush()
         watchHead(isAwaited: h1.awaitsHead)
       }
     }
     noteOutput()
     return !output.isEmpty
-  }
-
-  /// True if the rest of an HTTP/1.1 reply follows `output`, also when the connection `wantsClose`.
-  package var hasSharedOutput: Bool { h1?.sharedBody != nil }
-
-  /// Offers that rest to `send`, which returns how many bytes it has sent. `output` must be empty.
-  package func sendSharedOutput(_ send: (ByteSpan) -> Int) {
-    assert(output.isEmpty)
-    h1?.readSharedBody(send)
   }
 
   /// Updates the budget. Call after sending output. `encrypted`: ciphertext that waits for the socket.
@@ -250,8 +231,6 @@ package final class ServerConnection {
 
   /// The client has sent HTTP/2's SETTINGS frame, or a request.
   package var didBegin: Bool { h2?.didGreet ?? h1?.hadRequest ?? false }
-  /// The next input is expected to begin an HTTP/1.1 request.
-  package var awaitsRequestLine: Bool { h2 == nil && h1?.current == nil }
 
   /// When the client last sent anything.
   package var heardAt: Instant { deadlines.keepalive.lastHeard }
@@ -263,7 +242,6 @@ package final class ServerConnection {
     state = .lost
     h2?.close()
     h1?.close()
-    h1?.discardSharedBody()
     largeRequests.removeAll()
     turn.laterInput = []
     account(0)

@@ -55,8 +55,6 @@ package final class TLSContext {
 
   /// Reads every file once, so that errors show at start.
   package init(_ role: Role, _ settings: TLSSettings) throws(TLSError) {
-    // Freeing OpenSSL's tables at exit only delays a short command. This has an effect only as the first use of the library.
-    OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
     self.role = role
     self.settings = settings
     if !settings.allowedCNs.isEmpty, !settings.allowedHostnames.isEmpty {
@@ -296,18 +294,11 @@ extension TLSContext {
   /// Lets us use any certificate of our own. OpenSSL's security level would refuse keys of 1024 bits and SHA-1 signatures, which
   /// Go accepts. Our peers decide if they accept them. The level still applies to everything else.
   private static func allowAnyCertificate(_ context: OpaquePointer) {
-    typealias Callback =
-      @convention(c) (
-        OpaquePointer?, OpaquePointer?, Int32, Int32, Int32, UnsafeMutableRawPointer?, UnsafeMutableRawPointer?
-      ) -> Int32
-    // A C callback cannot capture OpenSSL's own one, so it receives that as its data.
-    let usual: Callback? = SSL_CTX_get_security_callback(context)
-    SSL_CTX_set0_security_ex_data(context, unsafeBitCast(usual, to: UnsafeMutableRawPointer?.self))
     SSL_CTX_set_security_callback(context) { ssl, context, operation, bits, id, other, data in
       let kind: Int32 = operation >> 16
       let certificate: Int32 = 6
       if kind == certificate { return 1 }
-      return unsafeBitCast(data, to: Callback?.self)?(ssl, context, operation, bits, id, other, nil) ?? 0
+      return usualSecurity?(ssl, context, operation, bits, id, other, data) ?? 0
     }
   }
 
@@ -328,3 +319,10 @@ extension TLSContext {
     }
   }
 }
+
+/// OpenSSL's own security callback.
+private let usualSecurity = {
+  let context = SSL_CTX_new(TLS_method())
+  defer { SSL_CTX_free(context) }
+  return SSL_CTX_get_security_callback(context)
+}()

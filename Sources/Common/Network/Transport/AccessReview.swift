@@ -15,12 +15,16 @@ final class AccessReview {
   func begin(_ connections: [Connection]) {
     guard pending.isEmpty else { return }
     pending = connections.filter(\.needsReview)
+    proceed()
+  }
+
+  /// After a change of CAs, each connection may cost a signature check.
+  private func proceed() {
     guard !pending.isEmpty else { return }
-    // After a change of CAs, each connection may cost a signature check.
-    loop.deferSteps { [weak self] in
-      guard let self else { return false }
-      pending.popLast()?.reviewAccess(at: loop.now)
-      return !pending.isEmpty
+    let deadline: Instant = loop.clock + Limits.Auth.reviewSliceTime
+    while let connection = pending.popLast() {
+      connection.reviewAccess(at: loop.now)
+      if loop.clock >= deadline { return loop.post { [weak self] in self?.proceed() } }
     }
   }
 }

@@ -23,7 +23,8 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   /// Set after our last bytes are sent. The client has until `until` to read them. What it still sends is discarded, up to a
   /// total of `receivedBytes`.
   private var lingering: (until: Instant, receivedBytes: UInt64)?
-  private var waiting: Waiting = Waiting()
+  /// The rest of the last read is processed in the next turn.
+  private var goesOn = false
   /// The client's address as text; empty for a unix socket.
   package private(set) lazy var clientAddress =
     if case .unix = socket.peer.kind { "" } else { socket.peer.host }
@@ -39,18 +40,6 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private let acceptedAt: Instant
   /// The connection has been drained because its port now requires TLS.
   private var isDrainedForTLS: Bool = false
-
-  /// What waits for `proceed`, besides the input that `server` has kept.
-  private struct Waiting {
-    var isEnlisted: Bool = false
-    /// Of the latest input.
-    var kind: TrafficKind = .push
-    /// Of the latest request or message, until a later flush has sent something. However late a reply is, it must not queue behind pushes.
-    var replyKind: TrafficKind = .push
-    /// The client has ended its direction with this `errno`.
-    var end: Int32?
-    var drains: Bool = false
-  }
 
   /// - Parameter tls: established.
   init(_ socket: Socket, _ port: Port, _ context: ServerContext, tls: TLSSession?, owner: HTTPServer) {
@@ -92,56 +81,27 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   package func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     if let lingering { return socket.receivedBytes > lingering.receivedBytes ? close() : () }
-    let isLater: Bool = waiting.isEnlisted || owner.turns.defersInput
-    if waiting.isEnlisted { socket.pauseReading() }
-    defer { if isLater, server.turn.hasLaterInput { enlist(waiting.kind, bytes: bytes.count) } }
-    guard let tls else { return receive(bytes, isLater) }
+    guard let tls else { return server.receive(bytes, at: socket.loop.now) }
     do throws(TLSError) {
-      try tls.receive(bytes) { receive($0, isLater) }
+      try tls.receive(bytes) { server.receive($0, at: socket.loop.now) }
     } catch {
       // Send the alert.
       _ = socket.send(tls.output)
       owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
       return close()
     }
-    if tls.isPeerClosed { return socketEnded(socket, errno: 0) }
-    if !isLater || !tls.output.isEmpty { wantFlush() }
-  }
-
-  private func receive(_ bytes: ByteSpan, _ isLater: Bool) {
-    if !server.turn.hasLaterInput { waiting.kind = TrafficKind(bytes, beginsRequest: server.awaitsRequestLine) }
-    server.receive(bytes, at: socket.loop.now, later: isLater)
-  }
-
-  private func enlist(_ kind: TrafficKind, bytes: Int = 0) {
-    guard !isClosed, !exchange(&waiting.isEnlisted, with: true) else { return }
-    owner.turns.enlist(self, kind, bytes: bytes)
-  }
-
-  /// Goes on with what an earlier turn had no time for.
-  func proceed() {
-    waiting.isEnlisted = false
-    guard !isClosed else { return }
-    server.receiveLater(at: socket.loop.now)
-    if exchange(&waiting.drains, with: false) { drain() }
-    if !isClosed, !server.turn.hasLaterInput, let code = waiting.end.take() { return end(errno: code) }
-    if !isClosed { wantFlush() }
+    if tls.isPeerClosed { inputEnded() } else { wantFlush() }
   }
 
   /// Processes the bytes that arrived before this object was made: plaintext, or with TLS the ciphertext after the handshake. The
   /// TLS session may hold some of it already.
   func begin(with first: Bytes) { first.withSpan { socketReceived(socket, $0) } }
 
-  package func socketEnded(_ socket: Socket, errno: Int32) {
-    guard waiting.isEnlisted || owner.turns.defersInput else { return end(errno: errno) }
-    waiting.end = errno
-    socket.pauseReading()
-    enlist(.end)
-  }
+  package func socketEnded(_ socket: Socket, errno: Int32) { errno == 0 ? inputEnded() : close() }
 
-  /// A client that has only closed its direction may still wait for a reply.
-  private func end(errno: Int32) {
-    if errno != 0 || lingering != nil || !server.inputEnded(at: socket.loop.now) { return close() }
+  /// The client closed its direction. It may still wait for a reply.
+  private func inputEnded() {
+    if lingering != nil || !server.inputEnded(at: socket.loop.now) { return close() }
     socket.pauseReading()
   }
 
@@ -175,12 +135,10 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private func wantFlush() {
     guard !isFlushWanted, !isClosed else { return }
     isFlushWanted = true
-    owner.turns.wantFlush(self)
+    owner.connectionWantsFlush(self)
   }
 
-  package func socketWritable(_ socket: Socket) { owner.turns.defersOutput ? wantFlush() : flush() }
-
-  var outputKind: TrafficKind { server.turn.begunCount > 0 ? waiting.kind : waiting.replyKind }
+  package func socketWritable(_ socket: Socket) { flush() }
 
   /// Sends the output. Called at the end of a turn, and when the socket accepts more.
   package func flush() {
@@ -188,34 +146,26 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     turnRequests = server.turn.begunCount
     guard !isClosed, lingering == nil else { return }
     var didBegin = false
-    let sentBefore: UInt64 = socket.sentBytes
-    for batch in 1... {
-      if batch > Limits.Server.batchesPerFlush {
-        wantFlush()
-        break
-      }
+    while true {
       activity.requests &+= server.turn.begunCount
-      server.flush(bodyBytes: Limits.Connection.sendBatchBytes, sharedBodies: sharedBodyUse)
+      server.flush(bodyBytes: Limits.Connection.sendBatchBytes)
       didBegin = didBegin || server.turn.begunCount > 0
       let sent = send()
       server.noteOutput(encrypted: (tls?.output.count ?? 0) + socket.carriedBytes)
       if case .failed = sent { return close() }
       if sent == .partly { break }
       // Plaintext waited behind ciphertext. The socket has taken all of that, so no event would bring us back.
-      if !server.output.isEmpty || server.hasSharedOutput { continue }
+      if !server.output.isEmpty { continue }
       if server.wantsClose { return finish() }
       guard isFlushWanted || server.waitsForOutput else { break }
       isFlushWanted = false
     }
-    if turnRequests > 0 || socket.sentBytes != sentBefore {
-      waiting.replyKind = turnRequests > 0 ? waiting.kind : .push
-    }
-    if server.turn.hasLaterInput { enlist(waiting.kind) }
+    if server.turn.hasLaterInput { goOnNextTurn() }
     // A pipelined request begins only after the previous reply is sent, when this turn's work is done. Start another turn without
     // waiting for an event.
     if didBegin { socket.loop.post {} }
     if server.hasReservationWaiters { checkReservations() }
-    if server.wantsRead, waiting.end == nil, (tls?.output.count ?? 0) < Limits.Connection.outputHighWaterBytes {
+    if server.wantsRead, (tls?.output.count ?? 0) < Limits.Connection.outputHighWaterBytes {
       if !socket.isReading { socket.resumeReading() }
     } else {
       socket.pauseReading()
@@ -234,34 +184,27 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     if !timer.isRunning { timer.once(after: Limits.Connection.largeRequestCheckInterval) }
   }
 
+  private func goOnNextTurn() {
+    guard !goesOn else { return }
+    goesOn = true
+    socket.loop.post { [self] in
+      goesOn = false
+      if !isClosed { server.receiveLater(at: socket.loop.now) }
+    }
+  }
+
   private func send(encrypting limit: Int = Limits.Connection.sendBatchBytes) -> Socket.Sent {
     if case .rejected(let error) = access.level {
       owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
       return .failed(errno: 0)
     }
-    guard let tls else { return sendPlaintext() }
+    guard let tls else { return socket.send(server.output) }
     // Limit the ciphertext too: otherwise producers would never stop for a slow client.
     if !server.output.isEmpty, tls.output.count < Limits.Connection.outputHighWaterBytes {
       do throws(TLSError) { try tls.send(server.output, limit: limit) } catch { return .failed(errno: 0) }
     }
-    if server.wantsClose, server.output.isEmpty, !server.hasSharedOutput { tls.close() }
+    if server.wantsClose, server.output.isEmpty { tls.close() }
     return socket.send(tls.output)
-  }
-
-  private var sharedBodyUse: ServerConnection.SharedBodyUse {
-    guard let tls else { return .sendInPlace }
-    return tls.output.isEmpty ? .copy : .wait
-  }
-
-  private func sendPlaintext() -> Socket.Sent {
-    var sent: Socket.Sent = socket.send(server.output)
-    guard sent == .all, server.hasSharedOutput else { return sent }
-    server.sendSharedOutput { bytes in
-      var rest: ByteSpan = bytes
-      sent = socket.send(from: &rest)
-      return bytes.count - rest.count
-    }
-    return sent
   }
 
   /// Requests, messages of streams and bytes since the last call; nil if there were no requests.
@@ -319,19 +262,13 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private func isStuck(at now: Instant) -> Bool {
     // A half-open link between members would take minutes to fill the kernel's buffer, and swallow their messages until then.
     let accepted: UInt64 = server.isLink ? socket.deliveredBytes : socket.sentBytes
-    let waits =
-      !server.output.isEmpty || server.hasSharedOutput || tls?.output.isEmpty == false
-      || accepted < socket.sentBytes
+    let waits = !server.output.isEmpty || tls?.output.isEmpty == false || accepted < socket.sentBytes
     let time: TimeSpan = server.wantsClose ? Limits.Connection.closingOutputTime : port.stalledOutputTime
-    // The client is not to blame while the connection waits behind a crowd.
-    let isOurDelay: Bool = isFlushWanted && owner.turns.isOutputBehind
-    return sending.isStalled(accepted, isExpected: waits && !isOurDelay, for: time, at: now)
+    return sending.isStalled(accepted, isExpected: waits, for: time, at: now)
   }
 
   /// Accepts no further request. Closes the connection after the replies to open ones.
   package func drain() {
-    waiting.drains = waiting.isEnlisted
-    guard !waiting.drains else { return }
     server.drain()
     // Closes a connection that has been silent for long.
     server.tick(at: socket.loop.now)
@@ -390,7 +327,7 @@ extension Connection: CarriedConnection {
 extension Connection: EvictableConnection {
   package func evictionRank(at now: Instant) -> EvictionRank? {
     if isClosed { return nil }
-    if server.activeCount > 0 || server.turn.hasLaterInput {
+    if server.activeCount > 0 {
       return port.isPeerPort && !server.isLink ? EvictionRank(.open, since: acceptedAt) : nil
     }
     if !server.didBegin { return EvictionRank(unfinishedSince: acceptedAt, now) }

@@ -18,7 +18,7 @@ package final class HTTPServer {
   private var isDraining = false
   let handshakeThreads: HandshakeThreads
   let review: AccessReview
-  let turns: ConnectionTurns
+  private var dirty: [Connection] = []
   private let ioThreads: IOThreads?
   /// Gives a new client to another thread that serves the same ports, by the port's index there. Returns false to keep it here. Set it before
   /// `start`.
@@ -53,7 +53,6 @@ package final class HTTPServer {
     self.loop = loop
     self.log = log
     self.ioThreads = ioThreads
-    turns = ConnectionTurns(loop, ioThreads: ioThreads, isLimited: !isPeerPort)
     ports = Ports(
       loop, clients, limits: limits, checksClientAddress: checksClientAddress, isPeerPort: isPeerPort,
       share: descriptorsPerConnection * share, log: log)
@@ -234,6 +233,9 @@ package final class HTTPServer {
     onConnectionEnd?()
   }
 
+  /// Call it once per turn at most.
+  func connectionWantsFlush(_ connection: Connection) { dirty.append(connection) }
+
   func connectionClosed(_ connection: Connection) {
     connections.remove(connection)
     reportActivity(of: connection)
@@ -260,8 +262,17 @@ package final class HTTPServer {
       .warning, "\(ended) of \(greediest.socket.peer), which held most of \(used) bytes: \(held)")
   }
 
-  /// Sends the output of this turn. If that takes too long, further turns follow.
-  package func flush() { turns.flush() }
+  /// Sends the output of this turn.
+  package func flush() {
+    var next = 0
+    while next < dirty.count {
+      let connection = dirty[next]
+      next += 1
+      connection.flush()
+    }
+    ioThreads?.endTurn(dirty)
+    if next > 0 { dirty.removeAll(keepingCapacity: true) }
+  }
 
   /// Ends slow handshakes and requests, and sends pings. Call about once a second.
   package func tick(at now: Instant) {

@@ -37,6 +37,8 @@ extension Limits {
 extension Limits.Auth {
   /// Subjects named in the log line about a reloaded CA file. A system's bundle has more than a hundred.
   static var loggedCAs: Int { 8 }
+  /// The review of open connections' certificates holds the loop for this long in one turn, a small part of a heartbeat.
+  static var reviewSliceTime: TimeSpan { .milliseconds(2) }
   /// Between two reviews of an outgoing connection's certificate. As for accepted connections, which the server's tick reviews.
   static var reviewInterval: TimeSpan { .seconds(1) }
 }
@@ -103,17 +105,4 @@ extension Limits.Server {
   static var handshakeThreads: Int { 4 }
   /// The longest pause between turns of a thread for handshakes that has clients. A turn shows which of them are silent.
   static var handshakeTurnInterval: TimeSpan { .milliseconds(250) }
-}
-
-extension Limits.Server {
-  /// Kinds of traffic that wait separately. Further ones join another lane.
-  static var backlogLanes: Int { 32 }
-  /// The time of one lane before the next is served.
-  static var backlogLaneTime: TimeSpan { .microseconds(250) }
-  /// Input that has been read and waits for its turn. Beyond this, it is processed at once, and so counts for its connection.
-  static var backlogBytes: Int { 16 * 1024 * 1024 }
-  /// Connections that are flushed between two looks at the clock.
-  static var flushesPerCheck: Int { 8 }
-  /// Batches that one connection sends before the others get a chance.
-  static var batchesPerFlush: Int { 4 }
 }

@@ -33,23 +33,9 @@ package enum ProcessFacts {
       + Double(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6
   }
 
-  /// Memory of the C allocator. It visits every free block, which can take tens of milliseconds, so this is for debugging only.
+  /// Memory of the C allocator.
   package static var heap: cshim_heap {
     isSimulated ? cshim_heap(used: 0, free: 0, arenas: 0, mapped: 0) : cshim_heap()
-  }
-
-  /// The private writable memory, which is nearly all heap: the bytes that are resident, and all that are mapped.
-  package static var dataBytes: (resident: Int, mapped: Int) {
-    withStart(of: "/proc/self/statm", byteCount: 256) { dataBytes(in: String(utf8: $0)) }
-  }
-
-  /// The second, third and sixth number are the resident pages, those of them that belong to files, and the pages of data.
-  package static func dataBytes(in text: String) -> (resident: Int, mapped: Int) {
-    let pages: [Int] = text.split(separator: " ").compactMap { Int($0) }
-    guard pages.count >= 6 else { return (0, 0) }
-    let pageBytes: Int = Int(sysconf(Int32(_SC_PAGESIZE)))
-    let resident: Int = max(0, pages[1] - pages[2])
-    return (resident * pageBytes, max(resident, pages[5]) * pageBytes)
   }
 
   package struct Memory {
@@ -105,8 +91,7 @@ package enum ProcessFacts {
 
   /// A line `IpExt:` has the names, the next one the values.
   package static func networkBytes(in text: String) -> (received: UInt64, sent: UInt64) {
-    let lines: [[Substring]] = text.utf8.split(separator: 0x0a).filter { $0.starts(with: "IpExt: ".utf8) }
-      .map { $0.split(separator: 0x20).map { Substring($0) } }
+    let lines = text.split(separator: "\n").filter { $0.hasPrefix("IpExt: ") }.map { $0.split(separator: " ") }
     guard lines.count == 2, lines[0].count == lines[1].count else { return (0, 0) }
     func value(_ name: String) -> UInt64 {
       lines[0].firstIndex { $0 == name }.flatMap { UInt64(lines[1][$0]) } ?? 0

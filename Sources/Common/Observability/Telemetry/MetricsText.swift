@@ -57,16 +57,6 @@ package struct MetricsText: ~Copyable {
     end(value)
   }
 
-  /// Writes a sample whose text between the braces comes in two pieces.
-  package mutating func sample(_ labels: Bytes, _ more: Bytes, _ value: UInt64) {
-    out.append(name)
-    out.append(0x7B)
-    out.append(labels)
-    out.append(more)
-    out.append("} ")
-    end(value)
-  }
-
   private mutating func open(_ labels: String) {
     out.append(name)
     out.append(0x7B)

@@ -9,14 +9,11 @@ import EtcdStateMachine
 import EtcdTelemetry
 
 /// What the console asks about keys and leases, and no call of the API tells. Keys are written in Base64, and leases as decimal strings.
-final class ConsoleKeyPages {
+struct ConsoleKeyPages {
   private let store: Store
   private let clients: LeaseClients
   private let authorizer: Authorizer
   private let loop: EventLoop
-  /// Oldest first. Bounded by the open requests of all clients.
-  private var searches: [(search: LockSearch, exchange: Exchange)] = []
-  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   init(_ member: MemberContext, _ authorizer: Authorizer) {
     store = member.stateMachine.store
@@ -37,21 +34,12 @@ final class ConsoleKeyPages {
   /// `/console/locks?prefix=`: the locks and elections with most waiters.
   func locks(_ request: PageRequest) {
     guard let prefix: Bytes = Self.bytes("prefix", of: request) else { return }
-    searches.append((LockSearch(store, prefix: prefix), request.exchange))
-    work.wake()
+    step(LockSearch(store, prefix: prefix), request.exchange)
   }
 
-  private func step() -> Bool {
-    guard let (search, exchange) = searches.first else { return false }
-    if !exchange.isClosed {
-      guard search.step() else { return true }
-      reply(with: search, to: exchange)
-    }
-    searches.removeFirst()
-    return !searches.isEmpty
-  }
-
-  private func reply(with search: LockSearch, to exchange: Exchange) {
+  private func step(_ search: LockSearch, _ exchange: Exchange) {
+    if exchange.isClosed { return }
+    guard search.step() else { return loop.post { step(search, exchange) } }
     let locks: [LockSearch.Lock] = search.mostWanted(Limits.Page.shownLocks)
     let rows: [JSONValue] = locks.map { lock in
       let entries: [JSONValue] = lock.entries.prefix(Limits.Page.shownLockKeys / locks.count).map { entry in

@@ -109,7 +109,7 @@ final class ConsolePages {
   }
 }
 
-/// Estimates what fills the store when somebody wants to know, as a deferred job, and keeps the result for a while.
+/// Estimates what fills the store when somebody wants to know, a slice a turn, and keeps the result for a while.
 final class SpaceEstimates {
   private let state: StateMachine
   private let loop: EventLoop
@@ -118,7 +118,6 @@ final class SpaceEstimates {
   private var estimate: SpaceEstimate?
   /// Bounded by the open requests of all clients.
   private var waiting: [Exchange] = []
-  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   init(_ state: StateMachine, loop: EventLoop) {
     self.state = state
@@ -134,22 +133,19 @@ final class SpaceEstimates {
     waiting.append(exchange)
     guard estimate == nil else { return }
     estimate = SpaceEstimate(state.store, samples: Limits.Page.sampledRows)
-    work.wake()
+    step()
   }
 
-  private func step() -> Bool {
-    guard let estimate else { return false }
-    guard estimate.read(rows: Limits.Page.sampledRowsPerStep) else {
-      guard estimate.wait.isPending else { return true }
-      estimate.wait.whenOver { [weak self] in self?.work.wake() }
-      return false
+  private func step() {
+    guard let estimate else { return }
+    guard estimate.read(rows: Limits.Page.sampledRowsPerTurn) else {
+      return estimate.wait.isPending ? estimate.wait.whenOver(step) : loop.post { [self] in step() }
     }
     self.estimate = nil
     let json = Self.json(estimate, state.store)
     latest = (json, loop.now, state.sizeBytes)
     for exchange in waiting { ConsolePages.reply(exchange, json) }
     waiting = []
-    return false
   }
 
   private static func json(_ estimate: SpaceEstimate, _ store: Store) -> Bytes {

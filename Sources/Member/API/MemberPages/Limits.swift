@@ -26,8 +26,8 @@ extension Limits.Page {
   static var consoleRows: Int { 20 }
   /// Keys, and changes, that are read to estimate what fills the store: a prefix with a hundredth of it is seen ten times.
   static var sampledRows: Int { 1_000 }
-  /// Of them in one step: as much as a small range.
-  static var sampledRowsPerStep: Int { 25 }
+  /// Of them in one turn of the loop: as much as a small range.
+  static var sampledRowsPerTurn: Int { 25 }
   /// The estimate is used for this long, however many people look at the console, unless the store's size changes by a tenth.
   static var estimateAge: TimeSpan { .seconds(30) }
   /// Leases that one request for their clients may name: the address stays below 4 KB.

@@ -13,13 +13,13 @@ import EtcdWire
 /// them.
 package final class ClientServices {
   private let deferredMessages: DeferredMessages
-  let watch: WatchService
+  private let watch: WatchService
   package let defragmenter: Defragmenter
   package let ledger: LedgerService
   let locks: LockDispatcher
   private let elections: ElectionService
-  /// A user may have lost access since the calls of Lock and Election were last checked.
-  private var hasAccessLoss: Bool = false
+  /// The auth store's generation when the calls of Lock and Election were last checked.
+  private var checkedGeneration: UInt64 = 0
   let renewals: LeaseRenewals
   private let authorizer: Authorizer
   private let health: HealthService
@@ -65,7 +65,6 @@ package final class ClientServices {
       LockService(status: member.status, dispatcher: locks),
       elections,
     ]
-    state.auth.observeLosses { [weak self] _ in self?.hasAccessLoss = true }
   }
 
   // MARK: Dispatchers
@@ -109,15 +108,13 @@ package final class ClientServices {
 
   /// Sends the events of this turn, after ending the calls that have lost their permission.
   package func deliverEvents() {
-    if exchange(&hasAccessLoss, with: false) {
+    if checkedGeneration != authorizer.stateMachine.auth.generation {
+      checkedGeneration = authorizer.stateMachine.auth.generation
       elections.failRevoked()
       locks.failRevoked()
     }
     watch.deliver()
   }
-
-  /// `flush` writes the output of all connections. Watchers that catch up need that within a turn.
-  package func flushWatches(with flush: @escaping () -> Void) { watch.flush = flush }
 
   package var watchTimes: WatchTimes { watch.times }
 
@@ -127,7 +124,6 @@ package final class ClientServices {
   /// defragmentation. As etcd 3.5: etcdserver/api/v3rpc/health.go.
   package func settle(canServe: Bool) {
     locks.settle()
-    watch.resumeCatchingUp()
     let isServing: Bool =
       canServe && (member.metrics.defragmentsUnderWay == 0 || !member.settings.stopsServingToDefragment)
     guard health.set(isServing: isServing) else { return }

@@ -28,6 +28,8 @@ extension Limits {
     static var followInterval: TimeSpan { .milliseconds(100) }
     /// Rows or leases read in one slice: a fraction of a millisecond.
     static var sliceRows: Int { 256 }
+    /// Slices grow to at most this size while the meter is lagging, so that writes cannot outrun it.
+    static var longestSliceRows: Int { 4_096 }
     /// Records added or removed by one log entry, as many as the operations of a client's transaction.
     static var recordsPerEntry: Int { 128 }
     /// The pause after a failed registration, which would otherwise be retried with every request.
@@ -43,10 +45,8 @@ extension Limits {
     /// Keys kept in order of creation for contested prefixes, about 150 bytes each. A prefix that would exceed this is
     /// refused.
     static var queuedKeys: Int { 500_000 }
-    /// Keys of a contested prefix scanned in one step: a fraction of a millisecond.
-    static var keysPerStep: Int { 1_024 }
-    /// Callers that get the result of a search for a leader in one step.
-    static var callersPerStep: Int { 64 }
+    /// Keys of a contested prefix scanned per turn: a fraction of a millisecond.
+    static var keysPerTurn: Int { 1_024 }
     /// Keys of callers that gave up, whose deletion could not be proposed yet. Further ones stay until their lease
     /// expires.
     static var pendingReleases: Int { 10_000 }
@@ -109,6 +109,9 @@ extension Limits.Snapshot {
 }
 
 extension Limits.V2 {
+  /// Encoded directories that wait for their clients. Above it, the client that has read nothing for longest is
+  /// dropped.
+  static var listedBytes: Int { 64 * 1024 * 1024 }
   /// Bytes of a form for each byte of the largest request. Each may be escaped as three, such as `%41`.
   static var formBytesPerRequestByte: Int { 3 }
   /// Bytes of a form besides keys and values: names of fields and flags.

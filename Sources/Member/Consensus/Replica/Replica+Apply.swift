@@ -69,14 +69,12 @@ extension Replica {
     snapshotIfDue()
   }
 
-  /// Ends a burst of deletions when no committed entry and no row is waiting.
-  package func endBurstIfIdle() {
-    if node.log.applied == node.log.committed, !stateMachine.store.isDeleting { stateMachine.store.endBurst() }
-  }
-
-  /// Writes a slice of the rows of large deletions. True if another slice can follow at once.
+  /// Writes a slice of the rows of large deletions. True while more are left: the next turn should come at once.
   package func continueDeletions() -> Bool {
-    guard stateMachine.store.isDeleting else { return false }
+    guard stateMachine.store.isDeleting else {
+      if node.log.applied == node.log.committed { stateMachine.store.endBurst() }
+      return false
+    }
     stateMachine.store.continueDeletions()
     if stateMachine.store.isDeleting { return !stateMachine.store.isDeletionWaitingForDisk }
     for work in exchange(&waiters.nextCommit, with: []) { whenDurable(work) }

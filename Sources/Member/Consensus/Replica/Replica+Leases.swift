@@ -60,19 +60,6 @@ extension Replica {
 
   // MARK: Expiry
 
-  /// Whether `continueExpiry` has deadlines to check.
-  package var hasDueLeases: Bool {
-    guard let due: Instant = lessor.nextExpiry else { return false }
-    return due <= leases.contact.time && judgesLeases && !isStopped
-  }
-
-  /// Checks a slice of the deadlines, and proposes to revoke the expired leases. True if another slice can follow at once.
-  package func continueExpiry(now: Instant) -> Bool {
-    guard hasDueLeases else { return false }
-    expireLeases(now: now)
-    return lessor.hasExpiring
-  }
-
   func expireLeases(now: Instant) {
     guard judgesLeases else { return }
     let expired: [LeaseID] = lessor.expiring(

@@ -18,7 +18,7 @@ import EtcdWire
 ///
 /// The owner's turn: `beginTurn`, then `advance` until it returns false. After each `advance` it carries out `output`
 /// and calls `applyNext` until that returns nil; `pauseApplying` ends that early. At the end of the turn it serves
-/// `removeReadyReads`, and calls `endBurstIfIdle`. `continueDeletions` and `continueExpiry` are steps of its deferred work.
+/// `removeReadyReads`, and calls `continueDeletions`.
 ///
 /// Many properties: each is the state of one subject, which has a file of its own.
 package final class Replica {
@@ -167,7 +167,8 @@ package final class Replica {
   /// Whether there is work for another turn at once.
   package var hasWork: Bool {
     node.hasReady || reads.hasGathered && !reads.isRequested && node.lead != 0 || canCapture
-      || canProposeWaitingChange || !leases.gathered.isEmpty
+      || canProposeWaitingChange || stateMachine.lessor.hasExpiring && judgesLeases
+      || !leases.gathered.isEmpty
   }
 
   /// Callers that wait for a proposal or a read.
@@ -179,6 +180,7 @@ package final class Replica {
   package func beginTurn(now: Instant) {
     applying.isPaused = false
     captureIfPossible()
+    if let due = stateMachine.lessor.nextExpiry, due <= leases.contact.time { expireLeases(now: now) }
     requestReadIndex(now: now)
     if !leases.gathered.isEmpty { sendLeaseQueries(now: now) }
     proposeHeld(now: now)

@@ -1,3 +1,4 @@
+import CEtcdShim
 import EtcdTelemetry
 import EtcdWatchers
 
@@ -52,14 +53,16 @@ extension MetricFamily {
       Double($0.pendingProposals + $0.watches.streams)
     },
     .procGauge("go_threads", "Number of OS threads created.", \.memory.threads),
-    .gauge("go_memstats_alloc_bytes", "Number of bytes allocated and still in use.", \.heap.resident),
-    .gauge("go_memstats_heap_alloc_bytes", "Number of heap bytes allocated and still in use.", \.heap.resident),
-    .gauge("go_memstats_heap_inuse_bytes", "Number of heap bytes that are in use.", \.heap.resident),
-    .gauge("go_memstats_heap_idle_bytes", "Number of heap bytes waiting to be used.") {
-      $0.heap.mapped - $0.heap.resident
+    .gauge("go_memstats_alloc_bytes", "Number of bytes allocated and still in use.", \.heap.used),
+    .gauge("go_memstats_heap_alloc_bytes", "Number of heap bytes allocated and still in use.", \.heap.used),
+    .gauge("go_memstats_heap_inuse_bytes", "Number of heap bytes that are in use.", \.heap.used),
+    .gauge("go_memstats_heap_idle_bytes", "Number of heap bytes waiting to be used.", \.heap.free),
+    .gauge("go_memstats_heap_sys_bytes", "Number of heap bytes obtained from system.") {
+      Double($0.heap.arenas + $0.heap.mapped)
     },
-    .gauge("go_memstats_heap_sys_bytes", "Number of heap bytes obtained from system.", \.heap.mapped),
-    .gauge("go_memstats_sys_bytes", "Number of bytes obtained from system.", \.heap.mapped),
+    .gauge("go_memstats_sys_bytes", "Number of bytes obtained from system.") {
+      Double($0.heap.arenas + $0.heap.mapped)
+    },
   ]
 
   /// A figure from `/proc` that is never zero in a running process. Without `/proc` the metric has no sample.

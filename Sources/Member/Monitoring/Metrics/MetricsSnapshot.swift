@@ -97,7 +97,8 @@ package struct MetricsSnapshot {
   /// Nanoseconds since 1970.
   package var startedWall: Int64 = 0
   package var wall: Int64 = 0
-  let heap: (resident: Int, mapped: Int) = ProcessFacts.dataBytes
+  /// Memory of the C allocator.
+  let heap = ProcessFacts.heap
 
   package init(counters: Metrics) { self.counters = counters }
 

@@ -20,17 +20,16 @@ final class Compactions {
   private let costs: CostLog
   private let loop: EventLoop
   private let log: Log
-  private var pace: CompactionPace
+  private let batchRows: Int
+  private let sliceInterval: TimeSpan
   /// Nil without `--auto-compaction-retention`.
   private var automatic: AutoCompactor?
   /// Physical compactions get their reply when the rows below their revision are removed.
   private var waiting: [(revision: Int64, call: ServerCall, reply: CompactionResponse)] = []
   /// Each is called when the rows below its revision are removed.
   private var callbacks: [(revision: Int64, body: () -> Void)] = []
-  /// Pause between two slices. Its end begins a turn, which resumes the job.
+  /// Pause between two slices. Its end begins a turn, which does the next slice.
   private let pause: Timer
-  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
-  private var isStopped: Bool = false
   /// When a compaction began to wait for readers; nil if none waits.
   private var waitsSince: Instant?
   /// The compacted revision, and when this process first saw it.
@@ -50,8 +49,8 @@ final class Compactions {
     loop = member.loop
     log = member.log
     automatic = AutoCompactor(member.settings.autoCompaction, log: log.named("compactor"))
-    pace = CompactionPace(
-      batchRows: member.settings.compactionBatchRows, interval: member.settings.compactionPause)
+    batchRows = member.settings.compactionBatchRows
+    sliceInterval = member.settings.compactionPause
     pause = Timer(loop) {}
   }
 
@@ -80,41 +79,31 @@ final class Compactions {
 
   // MARK: Slices
 
-  /// Continues a compaction that is new, or has waited for readers, the backend or the end of a pause. Call it in each turn.
-  func resume(hasWaitingCallers: Bool) {
-    guard store.isCompacting else { return pace.reset() }
-    pace.observe(
-      writtenRows: store.counters.puts &+ store.counters.deletedKeys, hasWaitingCallers: hasWaitingCallers)
-    if !pause.isRunning { work.wake() }
-  }
-
-  private func step() -> Bool {
-    guard store.isCompacting, !isStopped, !pause.isRunning, doSlice() else { return false }
-    guard let interval: TimeSpan = pace.pauseAfterSlice() else { return true }
-    pause.once(after: interval)
-    return false
-  }
-
-  /// Returns false if the compaction has to wait.
-  private func doSlice() -> Bool {
-    if hashes.step() { return !hashes.isBlocked }
+  /// Does one slice of a compaction. While callers wait there are pauses between the slices: each slice delays requests, above
+  /// all by the disk's work for removed rows.
+  func step(hasWaitingCallers: Bool) {
+    guard store.isCompacting, !pause.isRunning else { return }
+    if hashes.step() {
+      if !hashes.isWaitingForDisk { next(hasWaitingCallers: hasWaitingCallers) }
+      return
+    }
     let began = loop.clock
     let rows = store.counters.compactedRows
-    let progress = store.compactSlice(batchRows: pace.batchRows)
+    let progress = store.compactSlice(batchRows: batchRows)
     costs.record(progress, hasRemovedRows: store.counters.compactedRows != rows, began: began)
     switch progress {
-    case .idle, .waitingForBackend: return false
-    case .waitingForReaders:
-      waitForReaders()
-      return false
+    case .idle, .waitingForBackend: return
+    case .waitingForReaders: return waitForReaders()
     case .working: waitsSince = nil
     case .finished(let revision):
       logEnd(revision)
       finished(through: revision)
-      // The callers may have begun a commit or a defragmentation, whose next steps belong to a turn of their own.
-      loop.post {}
     }
-    return true
+    next(hasWaitingCallers: hasWaitingCallers)
+  }
+
+  private func next(hasWaitingCallers: Bool) {
+    if hasWaitingCallers { pause.once(after: sliceInterval) } else { loop.post {} }
   }
 
   /// A compaction waits a limited time for large ranges that read its rows, and for watchers that the disk has delayed. Then it
@@ -170,7 +159,6 @@ final class Compactions {
   }
 
   func stop() {
-    isStopped = true
     callbacks = []
     for waiter in waiting { waiter.call.fail(.stopped) }
     waiting = []

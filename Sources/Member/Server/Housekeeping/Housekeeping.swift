@@ -22,7 +22,6 @@ import EtcdWatchers
 final class Housekeeping {
   let space: SpaceMonitor
   let defragmenter: AutoDefragmenter
-  let replicaJobs: ReplicaJobs
   private let checks: DataChecks
   private let compactions: Compactions
   private let publisher: Publisher
@@ -59,7 +58,6 @@ final class Housekeeping {
     batchLimit = member.settings.backendBatch.limit
     loop = member.loop
     compactions = requests.compactions
-    replicaJobs = ReplicaJobs(driver.replica, loop: member.loop)
     space = SpaceMonitor(member, requests.admission, storage: driver)
     defragmenter = AutoDefragmenter(member, storage: driver, services.defragmenter)
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.

@@ -127,7 +127,7 @@ final class ReplicaDriver {
     for read in spare.reads { read.caller.canRead() }
     spare.reads.removeAll(keepingCapacity: true)
     replica.settleWaiters(now: now)
-    replica.endBurstIfIdle()
+    if replica.continueDeletions() { loop.post {} }
     carryOut(handler)
   }
 

@@ -177,17 +177,14 @@ package final class ServerCall: Listed {
     owner.sent(self, bytes: message.count)
   }
 
-  /// Prints a slice of the JSON messages that wait. Returns true if more is left.
-  @discardableResult
-  func continueBacklog(byteCount: Int = Limits.Watch.printedBytes) -> Bool {
-    guard !isFinished, let json, hasBacklog else { return false }
+  /// Prints a slice of the JSON messages that wait, and another one in each further turn.
+  func continueBacklog(byteCount: Int = Limits.Watch.printedBytes) {
+    guard !isFinished, let json, hasBacklog else { return }
     do throws(DecodeError) { try json.sendBacklog(byteCount: byteCount, for: self) } catch {
-      failToTranscode(error)
-      return false
+      return failToTranscode(error)
     }
-    if hasBacklog { return true }
+    if hasBacklog { return owner.loop.post { self.continueBacklog() } }
     if canSend { service.drained(self) }
-    return false
   }
 
   /// The store holds a damaged record. gRPC clients find that when they decode it; the gateway fails as they would.

@@ -20,7 +20,6 @@ package final class Gateway {
     "content-type": "application/json", "grpc-metadata-content-type": "application/grpc",
   ]
   let errorHead: HeaderList = ["content-type": "application/json"]
-  var printedEvents: PrintedEvents = PrintedEvents()
 
   package init(messageLimit: Int) {
     self.messageLimit = messageLimit

@@ -21,7 +21,7 @@ final class JSONTranscoder {
   private var failedBeforeCall = false
   /// A large reply that is being sent in pieces.
   private var pieces: ReplyTranscription?
-  /// What is not printed yet of a stream's messages. A long one takes several steps, and later ones wait behind it.
+  /// What is not printed yet of a stream's messages. A long one takes several turns, and later ones wait behind it.
   private(set) var backlog: ArraySlice<ArraySlice<UInt8>> = []
   /// Size so far of a request that is too large. The rest of its body is thrown away, and the error comes at its end: clients do
   /// not read before they have sent everything. Nil for other requests.
@@ -160,19 +160,14 @@ final class JSONTranscoder {
   /// Sends one encoded message of a stream.
   func send(_ message: ByteSpan, for call: ServerCall) throws(DecodeError) {
     if let collector { return try collector.receive(message) }
+    let method = call.method
     guard backlog.isEmpty, message.count <= Limits.Watch.printedBytes else {
-      if backlog.isEmpty { call.owner.loop.deferSteps { call.continueBacklog() } }
+      if backlog.isEmpty { call.owner.loop.post { call.continueBacklog() } }
       return backlog.append(ArraySlice(message))
     }
     func line(_ output: inout ByteWriter) throws(DecodeError) {
       output.append("{\"result\":")
-      if call.isWatch {
-        var reply: ReplyTranscription = ReplyTranscription(call.method)
-        try gateway.printedEvents.append(message, of: &reply, to: &output)
-        reply.end(&output)
-      } else {
-        try call.method.transcribeReply(message, to: &output)
-      }
+      try method.transcribeReply(message, to: &output)
       output.append("}")
     }
     if isSocket { return try sendText(call) { output throws(DecodeError) in try line(&output) } }
@@ -209,8 +204,7 @@ final class JSONTranscoder {
     var reply: ReplyTranscription = pieces ?? ReplyTranscription(call.method)
     func write(_ output: inout ByteWriter) throws(DecodeError) {
       if isFirst { output.append(before) }
-      guard call.isWatch else { return try reply.append(piece, to: &output) }
-      try gateway.printedEvents.append(piece, of: &reply, to: &output)
+      try reply.append(piece, to: &output)
     }
     if isSocket {
       try sendText(call, isFirst ? .text : .continuation, isFinal: false, write)
@@ -301,10 +295,6 @@ final class JSONTranscoder {
     try write(&text)
     text.withSpan { frame(opcode, $0, isFinal: isFinal, call) }
   }
-}
-
-extension ServerCall {
-  fileprivate var isWatch: Bool { method.service == WatchService.name }
 }
 
 private let lineEnd = "\n".bytes

@@ -16,23 +16,23 @@ package protocol V2KeyServer: AnyObject {
   /// Decides whether a request may be served. Calls `done` with false if the caller lacks the right to the key. Does not call it
   /// if the request gets its reply elsewhere.
   func admit(_ request: V2Request, toKey key: String, _ call: V2Call, _ done: @escaping (Bool) -> Void)
-  /// Executes a request and calls `done` once. Calls `isLarge` instead if it reads a large directory or value.
+  /// Executes a request and calls `done` once. Calls `isLarge` instead if it reads a very large directory.
   func execute(
-    _ request: V2Request, isLarge: ((V2Listing) -> Void)?, _ done: @escaping (Result<V2Event, V2Error>) -> Void)
-  /// Ends or holds a watch unless its caller may still read its key. Called before each event, so that none follows a revocation.
-  func review(watch call: V2Call)
+    _ request: V2Request, isLarge: (() -> Void)?, _ done: @escaping (Result<V2Event, V2Error>) -> Void)
+  /// Replies with a very large directory.
+  func readLarge(_ request: V2Request, _ call: V2Call, began: Instant)
 }
 
 extension V2KeyServer {
   /// Reads the tree as it is now. For `execute`.
   package func read(
-    _ request: V2Request, isLarge: ((V2Listing) -> Void)?, _ done: (Result<V2Event, V2Error>) -> Void
+    _ request: V2Request, isLarge: (() -> Void)?, _ done: (Result<V2Event, V2Error>) -> Void
   ) {
     tree.unixNow = loop.wallNanoseconds
     do throws(V2Error) {
       let limit = isLarge == nil ? Int.max : tree.listedNodes
       guard let event = try tree.get(request.path, recursive: request.recursive, nodeLimit: limit) else {
-        isLarge?(try tree.listing(request.path, recursive: request.recursive))
+        isLarge?()
         return
       }
       done(.success(event))

@@ -10,7 +10,6 @@ import EtcdWire
 package final class Responder {
   /// Sends what is too large for one turn.
   package let scheduler: ResponseScheduler
-  private let postponed: PostponedReplies
   private let store: Store
   private let rights: CallerRights?
   unowned let status: any ServerStatus
@@ -19,9 +18,10 @@ package final class Responder {
   /// `--max-request-bytes`.
   private let requestBytes: Int
   private var scratch = ByteWriter()
-  private var turnOfLongReply: UInt64?
   /// Passed to every small range, and replaced when one has used it.
   private var spareWait: DiskWait = DiskWait()
+  /// Time that this turn spent on reads that were served at once.
+  private var turnReadTime = TimeSpan.zero
 
   package init(
     store: Store, rights: CallerRights?, status: any ServerStatus, accounting: any ReadAccounting,
@@ -29,7 +29,6 @@ package final class Responder {
   ) {
     self.store = store
     scheduler = ResponseScheduler(store: store, status: status, accounting: accounting, loop: loop)
-    postponed = PostponedReplies(loop)
     self.rights = rights
     self.status = status
     self.accounting = accounting
@@ -37,16 +36,10 @@ package final class Responder {
     self.requestBytes = requestBytes
   }
 
+  package func endTurn() { turnReadTime = .zero }
+
   /// Serves a read from the present state.
   package func serve(_ query: ReadQuery, for call: ServerCall) {
-    // A mirror's state is fit to be shown only in the turn in which that was decided.
-    if case .txn(let txn) = query, !store.isCopy, call.json != nil || txn.comparesRanges {
-      return postponed.run(for: call) { [unowned self] in serveNow(query, for: call) }
-    }
-    serveNow(query, for: call)
-  }
-
-  private func serveNow(_ query: ReadQuery, for call: ServerCall) {
     if call.isFinished { return }
     do throws(RPCStatus) {
       try rights?.enforced?.requireRights(toRead: query, call)
@@ -65,8 +58,7 @@ package final class Responder {
 
   /// Sends a range that fits into one slice at once, a larger one as fast as the client reads.
   private func serve(_ range: RangeRequest, _ call: ServerCall, began: Instant) throws(RPCStatus) {
-    let mustYield: Bool = loop.isTurnSpent(at: began) && (!range.rangeEnd.isEmpty || isAnotherLongValue(range))
-    if mustYield || store.isLarge(range) || !call.exchange.canSend {
+    if store.isLarge(range) || !call.exchange.canSend || hasReadEnough && !range.rangeEnd.isEmpty {
       return try scheduler.begin(range, call)
     }
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
@@ -80,14 +72,8 @@ package final class Responder {
     try store.requireIntactReads(since: damagedReads)
     guard isWhole else { return try serveLater(range, call) }
     let byteCount = scratch.count - GRPC.prefixBytes
-    if byteCount > Limits.Range.stepBytes { turnOfLongReply = loop.turns }
     call.reply(range: &scratch)
-    accounting.record(.range(range), bytes: byteCount, took: loop.clock - began)
-  }
-
-  /// Finding the length takes a second lookup, which only a turn that has already sent a long response pays for.
-  private func isAnotherLongValue(_ range: RangeRequest) -> Bool {
-    turnOfLongReply == loop.turns && store.recordLength(of: range.key) ?? 0 > Limits.Range.stepBytes
+    noteRead(.range(range), bytes: byteCount, took: loop.clock - began)
   }
 
   /// For a range that is too long, or lacks a row in memory. A single key is simply served again, which saves the scheduler's turns. A
@@ -136,9 +122,7 @@ package final class Responder {
     var rules = TxnRules(skipsTopLevelRanges: false, needsReply: true)
     let isSliced = call.json == nil
     if isSliced {
-      if loop.isTurnSpent(at: began) || store.isLarge(txn) || !call.exchange.canSend {
-        return try scheduler.begin(txn, call)
-      }
+      if hasReadEnough || store.isLarge(txn) || !call.exchange.canSend { return try scheduler.begin(txn, call) }
       rules.replyBytes = replyBytes(call)
     } else {
       try store.checkReply(of: txn, requestBytes: requestBytes)
@@ -153,11 +137,19 @@ package final class Responder {
     response.header = status.header(revision: response.header?.revision ?? 0)
     response.omitFromKeys(byteCount: call.agreeToOmitPrefix())
     call.reply(response)
-    accounting.record(.txn(txn), bytes: response.encodedSize, took: loop.clock - began)
+    noteRead(.txn(txn), bytes: response.encodedSize, took: loop.clock - began)
+  }
+
+  private func noteRead(_ query: ReadQuery, bytes: Int, took: TimeSpan) {
+    turnReadTime = turnReadTime + took
+    accounting.record(query, bytes: bytes, took: took)
   }
 
   /// Largest reply that is built at once.
   private func replyBytes(_ call: ServerCall) -> Int {
     call.exchange.isCrowded ? Limits.Connection.crowdedReplyBytes : Limits.Range.sliceBytes
   }
+
+  /// Reads took so much time of this turn that further ranges have to wait in the scheduler.
+  private var hasReadEnough: Bool { turnReadTime > Limits.Range.immediateTimePerTurn }
 }

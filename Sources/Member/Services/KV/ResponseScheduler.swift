@@ -25,7 +25,8 @@ package enum SendProgress {
   case done
 }
 
-/// Sends large ranges and snapshots in rotation, as one deferred job.
+/// Shares the event loop among large ranges and snapshots. Together they use a bounded part of each turn, however many and
+/// however large they are.
 package final class ResponseScheduler {
   private let store: Store
   private let loop: EventLoop
@@ -36,9 +37,6 @@ package final class ResponseScheduler {
   /// Sorted ranges that wait for other sorted ranges to finish, with their number of rows.
   private var waiting: [(sender: RangeSender, rows: Int)] = []
   private var reservedRows = 0
-  /// Those of `queue` that were there when the present round began, the next one last.
-  private var round: [any ResponseSender] = []
-  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   package init(store: Store, status: any ServerStatus, accounting: any ReadAccounting, loop: EventLoop) {
     self.store = store
@@ -95,7 +93,7 @@ package final class ResponseScheduler {
     guard !sender.isQueued else { return }
     sender.isQueued = true
     queue.append(sender)
-    work.wake()
+    loop.post {}
   }
 
   /// Its client has gone.
@@ -107,22 +105,28 @@ package final class ResponseScheduler {
     resume(sender)
   }
 
-  /// Lets the sender that has waited longest take a step.
-  private func step() -> Bool {
-    if round.isEmpty { round = exchange(&queue, with: []).reversed() }
-    guard let sender = round.popLast() else { return false }
-    switch sender.step() {
-    case .ready: queue.append(sender)
-    case .blocked: sender.isQueued = false
-    case .waiting(let wait):
-      // It still counts as queued, so only the end of the wait resumes it.
-      wait.whenOver { [weak self] in
-        sender.isQueued = false
-        self?.resume(sender)
+  /// Does the steps of one turn, round robin.
+  package func step() {
+    guard !queue.isEmpty else { return }
+    let end = loop.clock + Limits.Range.slicedTimePerTurn
+    var index = 0
+    repeat {
+      let sender = queue[index]
+      index += 1
+      switch sender.step() {
+      case .ready: queue.append(sender)
+      case .blocked: sender.isQueued = false
+      case .waiting(let wait):
+        // It still counts as queued, so only the end of the wait resumes it.
+        wait.whenOver { [weak self] in
+          sender.isQueued = false
+          self?.resume(sender)
+        }
+      case .done: release(sender)
       }
-    case .done: release(sender)
-    }
-    return !round.isEmpty || !queue.isEmpty
+    } while index < queue.count && loop.clock < end
+    queue.removeSubrange(..<index)
+    if !queue.isEmpty { loop.post {} }
   }
 
   private func release(_ sender: any ResponseSender) {

@@ -14,19 +14,6 @@ package enum V2Caller: Hashable, Sendable {
   case root(Credential)
 }
 
-/// The key that a watch may read, and the state of the users in which that was last checked.
-package struct V2Permit {
-  package let key: String
-  package let isRecursive: Bool
-  package var reviewNumber: Int
-
-  package init(key: String, isRecursive: Bool, reviewNumber: Int) {
-    self.key = key
-    self.isRecursive = isRecursive
-    self.reviewNumber = reviewNumber
-  }
-}
-
 /// One request to the v2 API, from its head to the end of its reply.
 ///
 /// All replies go through it. A late result, of the log or of a password check, is dropped when the client has gone; the exchange
@@ -53,8 +40,6 @@ package final class V2Call {
   package var caller: V2Caller?
   /// The events of a watch wait, because its credentials are being checked.
   package var isHeld: Bool = false
-  /// What a watch was admitted to read. Only a member sets it.
-  package var permit: V2Permit?
   /// Once set, every reply names it in a header.
   package var clusterID: ClusterID?
 
@@ -84,14 +69,12 @@ package final class V2Call {
 
   private func readBody(into form: inout V2Form) {
     guard let field = exchange.headers["content-type"], !field.isEmpty else { return }
-    let formType: String = "application/x-www-form-urlencoded"
-    // Nearly all clients send exactly this, which needs no parsing.
-    let type: MediaType? = field == formType ? nil : MediaType(field)
-    if type == nil || type?.name == formType {
+    let type = MediaType(field)
+    if type.name == "application/x-www-form-urlencoded" {
       if surplus > 0 { return form.refuse("http: POST too large") }
       form.read(body)
     }
-    if let fault = type?.fault { form.refuse(fault) }
+    if let fault = type.fault { form.refuse(fault) }
   }
 
   // MARK: Replies
@@ -106,13 +89,6 @@ package final class V2Call {
     guard !isOver else { return }
     isOver = true
     exchange.respond(status, with(headers), body: body)
-  }
-
-  /// A reply with status 200 whose body other calls get too.
-  func reply(_ headers: HeaderList, sharing body: SharedBody) {
-    guard !isOver else { return }
-    isOver = true
-    exchange.respond(200, with(headers), sharing: body)
   }
 
   package func replyJSON(_ status: Int, _ body: Bytes) {
@@ -149,6 +125,19 @@ package final class V2Call {
     exchange.send(line)
   }
 
+  package func send(_ piece: ByteSpan) {
+    guard !isOver else { return }
+    exchange.send(piece)
+  }
+
+  /// Ends a reply in the middle.
+  package func abort() {
+    (whenGone, whenDrained) = (nil, nil)
+    guard !isOver else { return }
+    isOver = true
+    exchange.reset(.enhanceYourCalm)
+  }
+
   package func finish() {
     (whenGone, whenDrained) = (nil, nil)
     guard !isOver else { return }
@@ -161,6 +150,5 @@ package final class V2Call {
     isOver = true
     whenGone?()
     whenGone = nil
-    whenDrained = nil
   }
 }

@@ -11,12 +11,10 @@ package struct V2Keys {
   package static let prefix = "/v2/keys"
   private unowned let server: any V2KeyServer
   private let watches: V2Watches
-  private let listings: V2Listings
 
-  package init(_ server: any V2KeyServer, _ watches: V2Watches, _ listings: V2Listings) {
+  package init(_ server: any V2KeyServer, _ watches: V2Watches) {
     self.server = server
     self.watches = watches
-    self.listings = listings
   }
 
   package func handle(_ call: V2Call) {
@@ -41,9 +39,7 @@ package struct V2Keys {
     if request.quorum, call.method == .get { request.method = "QGET" }
     let name = request.method
     server.metrics.requests[name, default: V2RequestMetrics()].received += 1
-    let readLarge: (V2Listing) -> Void = { [listings] in
-      listings.reply(to: call, with: $0, method: name, began: began)
-    }
+    let readLarge = { [unowned server] in server.readLarge(request, call, began: began) }
     server.execute(request, isLarge: readLarge) { [unowned server] outcome in
       switch outcome {
       case .success(let event):

@@ -11,8 +11,7 @@ package final class V2Watches {
   /// By the tree's number of the watcher.
   private var open: [Int: Watch] = [:]
   /// The newest encoded event: many watchers are sent the same one.
-  private var lastLine: (event: V2Event, bytes: Bytes)?
-  private lazy var delivery: DeferredWork = DeferredWork(server.loop) { [unowned self] in step() }
+  private var lastLine: (index: UInt64, action: V2Action, bytes: Bytes)?
 
   package init(_ server: any V2KeyServer) { self.server = server }
 
@@ -20,13 +19,9 @@ package final class V2Watches {
     let call: V2Call
     /// Lines for which the client's connection has no space yet.
     var backlog: [Bytes] = []
-    /// The tree's number. Nil once the tree has no watcher for it: the watch then ends when the backlog is sent.
-    var watcher: Int?
-
-    init(_ call: V2Call, watcher: Int) {
-      self.call = call
-      self.watcher = watcher
-    }
+    /// The watch ends when the backlog is sent.
+    var isEnding = false
+    init(_ call: V2Call) { self.call = call }
   }
 
   func begin(_ request: V2Request, _ call: V2Call) {
@@ -41,19 +36,17 @@ package final class V2Watches {
         skipsHidden: call.caller == .guest)
     } catch { return call.fail(error.forClient) }
     call.begin(server.headers(index: start.startIndex))
-    for event in start.past { call.send(line(event)) }
+    for event in start.past { call.send(event.clientLine()) }
     guard let watcher = start.watcher else { return call.finish() }
-    let watch: Watch = Watch(call, watcher: watcher)
-    open[watcher] = watch
+    open[watcher] = Watch(call)
     call.exchange.noteKept(Limits.V2.watcherOverheadBytes + request.path.utf8.count)
-    call.whenGone = { [unowned self] in removeWatcher(of: watch) }
-    call.whenDrained = { [unowned self] in sendBacklog(of: watch) }
-  }
-
-  private func removeWatcher(of watch: Watch) {
-    guard let watcher: Int = watch.watcher.take() else { return }
-    open[watcher] = nil
-    server.tree.removeWatcher(watcher)
+    call.whenGone = { [unowned self] in
+      open[watcher] = nil
+      server.tree.removeWatcher(watcher)
+    }
+    call.whenDrained = { [unowned self] in
+      if let watch = open[watcher] { sendBacklog(of: watch, watcher) }
+    }
   }
 
   /// Ends the watch of this call without the events that it has not sent yet. The client watches again, and gets the error then.
@@ -62,53 +55,42 @@ package final class V2Watches {
     call.finish()
   }
 
-  /// Sends the first events that the tree has gathered, and the others as deferred work. Called at the end of each turn.
+  /// Sends the notices that the tree has gathered. Called at the end of each turn; very many take several turns.
   package func deliver() {
-    // Ending streams does not relieve watchers that are visited in vain, so the writers have to wait.
-    while server.tree.isOverrun { _ = step() }
-    if server.tree.hasNotifications, step() { delivery.wake() }
-  }
-
-  private func step() -> Bool {
-    var sentBytes: Int = 0
-    for _ in 0..<Limits.V2.stepWatchers where sentBytes < Limits.V2.stepBytes && server.tree.hasNotifications {
-      // One at a time: the end of a watch may begin another one, which gets a number that has become free.
-      for notice in server.tree.nextNotifications(limit: 1) { sentBytes += deliver(notice) }
+    guard server.tree.hasNotifications else { return }
+    for notice in server.tree.nextNotifications(limit: Limits.V2.notificationsPerTurn) {
+      if let watch = open[notice.watcher] { deliver(notice, to: watch) }
     }
-    return server.tree.hasNotifications
+    if server.tree.hasNotifications { server.loop.post {} }
   }
 
-  /// Returns the size of the event.
-  private func deliver(_ notice: V2Notification) -> Int {
-    guard let watch: Watch = open[notice.watcher] else { return 0 }
-    if notice.isLast {
-      open[notice.watcher] = nil
-      watch.watcher = nil
+  private func deliver(_ notice: V2Notification, to watch: Watch) {
+    if !notice.isMissed { watch.backlog.append(line(notice.event)) }
+    if notice.isLast { watch.isEnding = true }
+    if watch.backlog.count > Limits.V2.unreadEvents {
+      // As when the tree drops a slow watcher: the client reads the backlog and watches again from the next index.
+      server.tree.removeWatcher(notice.watcher)
+      watch.isEnding = true
     }
-    server.review(watch: watch.call)
-    if watch.call.isOver { return 0 }
-    let bytes: Bytes = notice.isMissed ? [] : line(notice.event)
-    if !notice.isMissed { watch.backlog.append(bytes) }
-    // As etcd 3.4: v2store/watcher.go, notify. The client reads the backlog and watches again from the next index.
-    if watch.backlog.count > Limits.V2.unreadEvents { removeWatcher(of: watch) }
-    sendBacklog(of: watch)
-    return bytes.count
+    sendBacklog(of: watch, notice.watcher)
   }
 
-  private func sendBacklog(of watch: Watch) {
+  private func sendBacklog(of watch: Watch, _ watcher: Int) {
     var sent = 0
     while sent < watch.backlog.count, watch.call.exchange.canSend, !watch.call.isHeld {
       watch.call.send(watch.backlog[sent])
       sent += 1
     }
     watch.backlog.removeFirst(sent)
-    if watch.watcher == nil, watch.backlog.isEmpty { watch.call.finish() }
+    guard watch.isEnding, watch.backlog.isEmpty else { return }
+    open[watcher] = nil
+    watch.call.finish()
   }
 
   private func line(_ event: V2Event) -> Bytes {
-    if let lastLine, lastLine.event.index == event.index, lastLine.event == event { return lastLine.bytes }
+    if let lastLine, lastLine.index == event.index, lastLine.action == event.action { return lastLine.bytes }
     let bytes = event.clientLine()
-    lastLine = (event, bytes)
+    lastLine = (event.index, event.action, bytes)
     return bytes
   }
 }

@@ -5,9 +5,9 @@ import EtcdWire
 
 /// Finds the watchers whose user has lost the permission to read their keys. etcd checks permissions only when a watcher is created.
 ///
-/// After an `AccessLoss`, the streams of the users that it concerns are reviewed in steps. Until the review is complete, each response
-/// is checked against the present permissions before it is sent. So no event that follows a revocation is sent, however many watchers
-/// there are.
+/// After a change of users or roles, all streams are reviewed in slices; the watchers of a stream are checked only if its user's
+/// permissions differ from before. Until the review is complete, the watchers that have events waiting are checked first. So no
+/// event that follows a revocation is sent, however many watchers there are.
 final class WatchReview {
   struct Revoked {
     let call: ServerCall
@@ -17,103 +17,49 @@ final class WatchReview {
 
   private let rights: CallerRights
   private let hub: WatchHub
-  /// The indices of the streams whose access depends on a user: the caller, or the proxy that vouches for it. A stream without a user
-  /// has watchers only while authentication is off, or until the review that follows its enabling.
-  private var streamsByUser: [Key: Set<Int>] = [:]
-  /// The losses whose review has not begun, each once. They are also kept in order, so that one that recurs starves no other.
-  private var losses: Set<AccessLoss> = []
-  private var order: ArraySlice<AccessLoss> = []
-  /// The indices of the streams that are left for one loss.
-  private var queue: [Int] = []
-  /// The stream under review, and the IDs of its watchers that are left.
-  private var current: (index: Int, watchIDs: [Int64])?
-  /// How often the permissions of a stream were looked up.
-  private(set) var lookupCount: Int = 0
+  /// The auth store's generation when the last review began.
+  private var generation: UInt64
+  /// The indices of the streams that the review has not finished.
+  private var remaining: [Int] = []
 
-  /// - Parameter onDue: called in the middle of a change of users, so it may only schedule the steps.
-  init(_ rights: CallerRights, _ hub: WatchHub, onDue: @escaping () -> Void) {
+  init(_ rights: CallerRights, _ hub: WatchHub) {
     self.rights = rights
     self.hub = hub
-    rights.users.observeLosses { [weak self] loss in
-      guard let self, losses.insert(loss).inserted else { return }
-      order.append(loss)
-      onDue()
-    }
+    generation = rights.users.generation
   }
 
-  var isDue: Bool { !losses.isEmpty || !queue.isEmpty || current != nil }
+  var isDue: Bool { generation != rights.users.generation || !remaining.isEmpty }
 
-  /// Continues the review. The hub's output must be empty, and the caller must cancel the returned watchers. `calls` has the Watch calls
-  /// by the index of their stream.
+  /// Does one slice of the review, and removes the waiting responses of revoked watchers. The caller must cancel the returned
+  /// watchers, which may repeat. `calls` has the Watch calls by the index of their stream.
   func step(_ calls: [Int: ServerCall]) -> [Revoked] {
-    var revoked: [Revoked] = []
-    var left: Int = Limits.Auth.reviewedWatchersPerStep
-    while left > 0, isDue {
-      left -= 1
-      if let index = current?.index {
-        guard let watchID = current?.watchIDs.popLast(), let call = calls[index],
-          let stream = refreshedState(of: call), stream.access != .unrestricted
-        else {
-          current = nil
-          continue
-        }
+    if generation != rights.users.generation {
+      generation = rights.users.generation
+      remaining = Array(calls.keys)
+    }
+    var revoked: [Revoked] = screenOutput(calls)
+    var budget: Int = Limits.Auth.reviewedWatchersPerStep
+    while budget > 0, let index = remaining.last {
+      budget -= 1
+      if let call = calls[index], let stream = refreshedState(of: call),
+        let watchID = stream.unchecked.popLast()
+      {
         if let found = check(watchID, stream, call) { revoked.append(found) }
-      } else if let index = queue.popLast() {
-        guard let call = calls[index], let stream = refreshedState(of: call) else { continue }
-        if stream.access != .unrestricted { current = (index, hub.watchIDs(of: stream.id)) }
-      } else if let loss = order.popFirst() {
-        losses.remove(loss)
-        if order.isEmpty { order = [] }
-        left -= enqueueStreams(for: loss, calls)
+      } else {
+        remaining.removeLast()
       }
     }
     return revoked
   }
 
-  /// Returns the number of users and streams that it has visited.
-  private func enqueueStreams(for loss: AccessLoss, _ calls: [Int: ServerCall]) -> Int {
-    let users: [Key] =
-      switch loss {
-      case .user(let name), .newRoot(let name): [name]
-      case .role(let name): streamsByUser.isEmpty ? [] : rights.users.users(withRole: name)
-      case .everybody: []
-      }
-    queue = loss == .everybody ? Array(calls.keys) : users.flatMap { streamsByUser[$0] ?? [] }
-    return users.count + queue.count
-  }
-
-  /// All watchers of a call whose caller is refused. They must end before a new watcher can give the stream a newer credential.
-  func refusedWatchers(of call: ServerCall) -> [Revoked] {
-    guard isDue, let stream = refreshedState(of: call), case .refused(let reason) = stream.access else {
-      return []
-    }
-    return hub.watchIDs(of: stream.id).map { Revoked(call: call, watchID: $0, reason: reason) }
-  }
-
   /// Notes who has just been permitted to create a watcher on this call; nil while authentication is off.
   func admitted(_ user: Credential?, on call: ServerCall) {
     guard let stream = call.state as? WatchStreamState else { return }
-    if let user, user != stream.user {
-      stream.user = user
-      stream.generation = 0
-    }
+    if let user, user != stream.user { (stream.user, stream.generation) = (user, 0) }
     _ = refreshedState(of: call)
   }
 
-  func closed(_ stream: WatchStreamState) { file(stream, under: []) }
-
-  private func file(_ stream: WatchStreamState, under users: [Key]) {
-    guard users != stream.reviewedUsers else { return }
-    for user in exchange(&stream.reviewedUsers, with: users) {
-      streamsByUser[user]?.remove(stream.id.index)
-      if streamsByUser[user]?.isEmpty == true { streamsByUser[user] = nil }
-    }
-    for user in users { streamsByUser[user, default: []].insert(stream.id.index) }
-  }
-
-  /// Removes the waiting responses of revoked watchers. The caller must cancel the returned watchers, which may repeat.
-  func screenOutput(_ calls: [Int: ServerCall]) -> [Revoked] {
-    guard isDue, !hub.output.isEmpty else { return [] }
+  private func screenOutput(_ calls: [Int: ServerCall]) -> [Revoked] {
     var revoked: [Revoked] = []
     var kept: [WatchDelivery] = []
     var incomplete: Set<StreamID> = []
@@ -124,7 +70,7 @@ final class WatchReview {
         kept.append(delivery)
         continue
       }
-      let found: Revoked? = check(delivery.watchID, stream, call)
+      let found: Revoked? = stream.unchecked.isEmpty ? nil : check(delivery.watchID, stream, call)
       if let found { revoked.append(found) }
       if found != nil || precedesCancellation(delivery) {
         incomplete.insert(delivery.stream)
@@ -153,13 +99,9 @@ final class WatchReview {
     guard let stream = call.state as? WatchStreamState else { return nil }
     guard stream.generation != rights.users.generation else { return stream }
     stream.generation = rights.users.generation
-    lookupCount += 1
-    stream.access = rights.enforced?.standingAccess(of: &stream.user, call) ?? .unrestricted
-    var users: [Key] = stream.user.map { [Key($0.user)] } ?? []
-    if case .certified(let holder) = call.identity, case .issuedProxy(let name, _) = holder.sender {
-      users.append(Key(name))
-    }
-    file(stream, under: users)
+    let access: StandingAccess = rights.enforced?.standingAccess(of: &stream.user, call) ?? .unrestricted
+    if access != stream.access { stream.unchecked = access == .unrestricted ? [] : hub.watchIDs(of: stream.id) }
+    stream.access = access
     return stream
   }
 

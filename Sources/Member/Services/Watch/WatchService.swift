@@ -19,8 +19,7 @@ package final class WatchService: Service {
   private let store: Store
   private let hub: WatchHub
   private let rights: CallerRights?
-  private(set) var review: WatchReview?
-  private lazy var reviewJob: DeferredWork = DeferredWork(loop) { [unowned self] in continueReview() }
+  private let review: WatchReview?
   private unowned let status: any ServerStatus
   private let loop: EventLoop
   private let readIndex: ReadIndex?
@@ -30,11 +29,6 @@ package final class WatchService: Service {
   private var calls: [Int: ServerCall] = [:]
   /// Ending a revoked stream calls `deliver` again.
   private var isCancelingRevoked: Bool = false
-
-  /// Serves the watchers that are behind, and removes those of closed streams.
-  private lazy var catchingUp: DeferredWork = DeferredWork(loop) { [unowned self] in catchUp() }
-  /// Writes the output of all connections now, instead of at the end of the turn.
-  package var flush: (() -> Void)?
 
   /// Calls back when everything is applied that was committed before, or with the reason for the failure.
   package typealias ReadIndex = (@escaping (RPCStatus?) -> Void) -> Void
@@ -47,12 +41,12 @@ package final class WatchService: Service {
     self.store = store
     self.hub = hub
     self.rights = rights
+    review = rights.map { WatchReview($0, hub) }
     self.status = status
     internalWatches = InternalWatches(hub, loop)
     self.loop = loop
     self.messageLimit = messageLimit
     self.readIndex = readIndex
-    review = rights.map { WatchReview($0, hub) { [weak self] in self?.reviewJob.wake() } }
   }
 
   package func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
@@ -80,7 +74,6 @@ package final class WatchService: Service {
   private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) throws(RPCStatus) {
     // Earlier events go first: the header of the reply has a later revision.
     deliver()
-    if let review { cancel(review.refusedWatchers(of: call)) }
     guard !call.isFinished else { return }
     let began: Instant = loop.clock
     defer { times.creations.observe(loop.clock - began) }
@@ -102,7 +95,6 @@ package final class WatchService: Service {
         options: WatchOptions(request), requestedID: request.watchID)
       call.hold(Limits.Watch.watcherOverheadBytes + request.key.count + request.rangeEnd.count)
       call.send(WatchResponse(header: header, watchID: id, created: true))
-      resumeCatchingUp()
     } catch { refuse(error.reason) }
   }
 
@@ -116,24 +108,12 @@ package final class WatchService: Service {
     call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true, cancelReason: reason))
   }
 
-  private func continueReview() -> Bool {
-    guard let review else { return false }
-    deliver()
-    if hub.output.isEmpty { cancel(review.step(calls)) }
-    return review.isDue
-  }
-
-  /// Cancels the revoked watchers that have responses waiting, and drops those.
-  private func cancelRevoked() {
-    if let review, !isCancelingRevoked { cancel(review.screenOutput(calls)) }
-  }
-
   /// Cancels watchers whose user was deleted, has a new password, or has lost the permission.
-  private func cancel(_ watchers: [WatchReview.Revoked]) {
-    guard !watchers.isEmpty else { return }
+  private func cancelRevoked() {
+    guard let review, review.isDue, !isCancelingRevoked else { return }
     isCancelingRevoked = true
     defer { isCancelingRevoked = false }
-    for revoked in watchers {
+    for revoked in review.step(calls) {
       if revoked.reason.needsNewToken {
         // The token belongs to the stream. Clients can resume the watchers of a failed stream, but not a watcher that was canceled.
         revoked.call.refuse(revoked.reason)
@@ -141,6 +121,7 @@ package final class WatchService: Service {
         cancel(revoked.watchID, revoked.call, reason: revoked.reason.description)
       }
     }
+    if review.isDue { loop.post {} }
   }
 
   /// The reply has at least the newest revision of the time of the request. API servers of Kubernetes hold lists back until their caches have
@@ -157,37 +138,15 @@ package final class WatchService: Service {
   // MARK: Events
 
   /// Sends the events that the hub has gathered, in order, except to users who have lost the permission. That can end any stream.
-  ///
-  /// Call it between applying entries and the deferred work, where a compaction may remove the previous key-values of these events.
   package func deliver() {
     cancelRevoked()
-    if !hub.output.isEmpty { sendOutput() }
-    resumeCatchingUp()
-  }
-
-  /// Call it at the end of each turn too: the disk read or the deletion that watchers wait for may have ended.
-  package func resumeCatchingUp() { if hub.canCatchUp(from: store) { catchingUp.wake() } }
-
-  private func catchUp() -> Bool {
-    hub.catchUp(from: store, into: &hub.output)
-    cancelRevoked()
-    // A stream that got only one slice in each turn would never overtake a writer that adds more.
-    if !hub.output.isEmpty, sendOutput(), hub.hasCatchingUp { flush?() }
-    return hub.canCatchUp(from: store)
-  }
-
-  /// Returns true if the output of a stream has become full.
-  @discardableResult
-  private func sendOutput() -> Bool {
+    guard !hub.output.isEmpty else { return }
     var output = WatchOutput()
     swap(&output, &hub.output)
     let header = status.header()
     var ended: Set<WatcherName> = []
     let began: Instant = loop.clock
     var (emptyCount, eventCount): (Int, Int) = (0, 0)
-    var isFull: Bool = false
-    // The last encodings without and with previous key-values.
-    var latest: [WatchEncoding?] = [nil, nil]
     for delivery in output.deliveries {
       let events: Int = output.eventCount(of: delivery)
       hub.eventsSent(events)
@@ -197,30 +156,23 @@ package final class WatchService: Service {
         continue
       }
       if !ended.isEmpty, ended.contains(WatcherName(delivery)) { continue }
-      let kind: Int = delivery.options.contains(.previousPair) ? 1 : 0
-      if latest[kind]?.reuse(for: delivery) != true {
-        latest[kind] = WatchEncoding(
-          delivery, of: output, header: header, largestBytes: hub.slice.responseBytes
-        ) { store.previousRecord(of: $0) }
-      }
-      if let fault = latest[kind]?.fault {
+      let encoding = WatchEncoding(delivery, of: output, header: header, largestBytes: hub.slice.responseBytes)
+      { store.previousRecord(of: $0) }
+      if let fault = encoding.fault {
         ended.insert(WatcherName(delivery))
         end(delivery, fault, call)
         continue
       }
-      latest[kind]?.send(to: call, messageLimit: messageLimit)
-      if !call.canSend {
-        hub.setPaused(delivery.stream, true)
-        isFull = true
+      for message in encoding.messages(limit: messageLimit) {
+        call.send(byteCount: message.size) { encoding.encode(message, to: &$0) }
       }
+      if !call.canSend { hub.setPaused(delivery.stream, true) }
     }
-    latest = []
     times.observe(loop.clock - began, responses: output.deliveries.count, empty: emptyCount, events: eventCount)
     if hub.output.isEmpty {
       output.removeAll()
       hub.output = output
     }
-    return isFull
   }
 
   /// Ends a watcher whose events cannot be sent.
@@ -230,7 +182,10 @@ package final class WatchService: Service {
     case .pairCompacted(let revision):
       // The client may watch again from the revision in this message. It must be newer than the one that failed.
       let end = delivery.compacted(to: max(store.compactRevision, revision + 1))
-      WatchEncoding(end, of: WatchOutput(), header: status.header()).send(to: call, messageLimit: .max)
+      let encoding = WatchEncoding(end, of: WatchOutput(), header: status.header())
+      for message in encoding.messages(limit: .max) {
+        call.send(byteCount: message.size) { encoding.encode(message, to: &$0) }
+      }
     case .tooLarge:
       let reason: String = "etcdserver: the changes of one revision are too large to be watched at once"
       call.send(
@@ -241,7 +196,8 @@ package final class WatchService: Service {
   package func drained(_ call: ServerCall) {
     guard let stream = call.state as? WatchStreamState else { return }
     hub.setPaused(stream.id, false)
-    resumeCatchingUp()
+    // This may be the end of a turn. The watchers catch up in the next one, which must not wait for an event.
+    loop.post {}
   }
 
   package func cancelled(_ call: ServerCall) {
@@ -249,18 +205,8 @@ package final class WatchService: Service {
     if call.state != nil { deliver() }
     guard let stream = call.state as? WatchStreamState else { return }
     calls[stream.id.index] = nil
-    review?.closed(stream)
     hub.closeStream(stream.id)
     call.state = nil
-    resumeCatchingUp()
-  }
-}
-
-extension WatchEncoding {
-  fileprivate func send(to call: ServerCall, messageLimit: Int) {
-    for message in messages(limit: messageLimit) {
-      call.send(byteCount: message.size) { encode(message, to: &$0) }
-    }
   }
 }
 

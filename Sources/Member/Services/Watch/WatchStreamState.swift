@@ -1,4 +1,3 @@
-import EtcdBase
 import EtcdStateMachine
 import EtcdWatchers
 
@@ -8,11 +7,11 @@ final class WatchStreamState {
   let id: StreamID
   /// The user who created the newest watcher; nil if authentication was off for all of them.
   var user: Credential?
-  /// What the user may do, as of the auth store's `generation`.
+  /// What the user may do, as of the auth store's `generation`. All watchers but the unchecked ones are within it.
   var access: StandingAccess = .unrestricted
   var generation: UInt64 = 0
-  /// The names under which `WatchReview` finds it.
-  var reviewedUsers: [Key] = []
+  /// The IDs of watchers that have not been checked since `access` changed.
+  var unchecked: [Int64] = []
 
   init(_ id: StreamID) { self.id = id }
 }

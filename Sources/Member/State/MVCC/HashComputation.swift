@@ -49,8 +49,6 @@ package final class HashComputation {
 
   /// A step does nothing until the rows that it needs have been fetched.
   package var isWaitingForDisk: Bool { wait?.isPending ?? false }
-  /// A step would do nothing: rows have to be fetched, or a deletion has to write them.
-  package var isBlocked: Bool { store.completeRevision < revision || isWaitingForDisk }
 
   /// Errors: the revision is compacted (or the compacted one itself) or in the future. 0 means the current revision.
   /// A negative revision has the hash of an empty store.
@@ -87,7 +85,7 @@ package final class HashComputation {
   /// passed the revision.
   package func step(budgetRows: Int) throws(RPCStatus) -> KVHash? {
     try noticeCompaction()
-    if isBlocked { return nil }
+    if store.completeRevision < revision || isWaitingForDisk { return nil }
     guard let keepsAny = searchKept(budget: budgetRows) else { return nil }
     guard findReplaced(budget: budgetRows), feed(budgetRows, keepsAny: keepsAny) else { return nil }
     return KVHash(

@@ -22,7 +22,7 @@ package struct KeyIntervals: Equatable, Sendable {
       if let end, compareBytes(key, end) >= 0 { return nil }
     }
 
-    package func ends(before other: Bytes?) -> Bool {
+    func ends(before other: Bytes?) -> Bool {
       guard let end else { return false }
       guard let other else { return true }
       return compareBytes(end, other) < 0
@@ -30,7 +30,7 @@ package struct KeyIntervals: Equatable, Sendable {
   }
 
   /// Separate ranges, ordered by first key.
-  package let ranges: [Interval]
+  let ranges: [Interval]
 
   package init(_ intervals: [Interval] = []) {
     var merged: [Interval] = []

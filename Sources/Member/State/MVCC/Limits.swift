@@ -7,8 +7,8 @@ extension Limits {
     /// writes wait behind them. One lease may cost more.
     static var pendingRevokeCost: Int { 4_096 }
     static var revokeCost: Int { 16 }
-    /// Deadlines checked in one step, or set by a new leader. Most that are checked belong to leases that were renewed since.
-    package static var deadlinesPerStep: Int { 1_024 }
+    /// Deadlines checked in one turn, or set by a new leader. Most that are checked belong to leases that were renewed since.
+    package static var deadlinesPerTurn: Int { 2_048 }
     /// An expired lease that still exists after this time is revoked again. As etcd 3.4: lease/lessor.go.
     static var revokeRetryInterval: TimeSpan { .seconds(3) }
     /// Interval between checkpoints of a long lease. As etcd 3.4: lease/lessor.go.
@@ -67,10 +67,8 @@ extension Limits.Mirror {
 extension Limits.Page {
   /// Keys with a lease that one search for locks looks at: some 20 ms in all.
   static var leasedKeys: Int { 200_000 }
-  /// Of them in one step.
-  static var leasedKeysPerStep: Int { 256 }
-  /// Of them from one lease, whose keys are searched in one step.
-  static var keysOfLease: Int { 2_000 }
+  /// Of them in one turn of the loop, and of one lease: as much as a small range.
+  static var leasedKeysPerTurn: Int { 2_000 }
   /// Holders and waiters after which that search ends. They are sorted in one turn.
   static var foundLockKeys: Int { 10_000 }
   /// Deleted keys of a folder that are looked at to tell when it last had a key: a millisecond.
@@ -91,14 +89,12 @@ extension Limits.Repair {
 }
 
 extension Limits.Store {
-  /// Keys that a member deletes in one step. A larger deletion writes its rows later.
+  /// Keys that a member deletes in one step. A larger deletion writes this many rows in each turn.
   package static var deletionSliceKeys: Int { 2_000 }
-  /// Rows that such a deletion writes in one step.
-  static var deletedRowsPerStep: Int { 500 }
   /// After a backlog of entries has deleted this many slices of keys, deletions above this fraction of a slice are deferred too.
   static var burstSlices: Int { 8 }
   /// Beyond this many deferred deletions, they are not. Finding the deletion of a hidden key takes a linear search.
   static var burstDeletions: Int { 2_048 }
-  /// A step writes one more row of a deletion for every 32 bytes of later writes. This bounds the writes that wait in memory.
+  /// A turn writes one more row of a deletion for every 32 bytes of later writes. This bounds the writes that wait in memory.
   package static var waitingBytesPerDeletedKey: Int { 32 }
 }

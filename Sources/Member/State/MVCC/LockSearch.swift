@@ -39,7 +39,7 @@ package final class LockSearch {
 
   /// True when the search is over.
   package func step() -> Bool {
-    let pause: Int = seenCount + Limits.Page.leasedKeysPerStep
+    let pause: Int = seenCount + Limits.Page.leasedKeysPerTurn
     while seenCount < pause {
       guard let part: Int = parts.popFirst() else { return true }
       for (lease, keys) in store.leasedKeys.parts[part] {
@@ -54,8 +54,8 @@ package final class LockSearch {
   }
 
   private func search(_ keys: LeasedKeys, of lease: LeaseID) {
-    if keys.count > Limits.Page.keysOfLease { isComplete = false }
-    for record in keys.all.prefix(Limits.Page.keysOfLease) {
+    if keys.count > Limits.Page.leasedKeysPerTurn { isComplete = false }
+    for record in keys.all.prefix(Limits.Page.leasedKeysPerTurn) {
       seenCount += 1
       guard record.key.starts(with: prefix), let length: Int = Self.prefixLength(of: record.key.span, lease),
         let state: KeyState = store.index.current(record.key)

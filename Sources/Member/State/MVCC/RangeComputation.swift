@@ -6,8 +6,7 @@ import EtcdWire
 /// A large range, read in slices at a fixed revision while the store goes on. It is never held as a whole.
 ///
 /// It is read twice: first for its length, which gRPC sends before the first byte, then for its bytes, as the client
-/// reads them. In key order, keys are visited both times and cost no memory. Any other order holds 40 bytes a key,
-/// or with a limit only the `BestHits`.
+/// reads them. In key order, keys are visited both times and cost no memory. Any other order holds 40 bytes a key.
 /// A stream needs no length, so it reads keys in order only once: see `prepareChunk`.
 /// Writes between slices lie above the revision. The revision is pinned, so that a compaction waits. If the
 /// compaction stops waiting (see `Store.overridePins`), the range ends as *compacted*.
@@ -53,9 +52,6 @@ package final class RangeComputation: SlicedReply {
     case sizing(KeyRange)
     /// Another order: collecting what must be sorted, from here on.
     case collecting(KeyRange)
-    /// Another order with a limit: choosing among the keys from here on, then taking the chosen ones in order.
-    case choosing(BestHits, KeyRange)
-    case ranking(BestHits)
     case readingValues
     case sorting(SlicedSort<RangePlan.Hit>)
     case sortingValues(SlicedSort<Valued>)
@@ -98,11 +94,7 @@ package final class RangeComputation: SlicedReply {
     stage = request.isInKeyOrder || request.countOnly ? .sizing(range) : .collecting(range)
     if isRecounted { stage = .recounting(Revision(main: revision + 1), newest: store.currentRevision) }
     store.counters.ranges += 1
-    if isPage {
-      collectLastPage()
-    } else if case .collecting = stage, let best = BestHits(request, keyCount: mostKeys) {
-      stage = .choosing(best, range)
-    }
+    if isPage { collectLastPage() }
   }
 
   deinit { store.unpin(pin) }
@@ -111,12 +103,7 @@ package final class RangeComputation: SlicedReply {
   package var heldRows: Int {
     if request.isInKeyOrder || request.countOnly { return 0 }
     if isCounted { return min(plan.count, Int(clamping: request.limit)) }
-    if case .choosing = stage { return Int(request.limit) }
-    return mostKeys
-  }
-
-  private var mostKeys: Int {
-    revision == store.currentRevision ? store.index.countLive(range) : store.index.keyCount
+    return revision == store.currentRevision ? store.index.countLive(range) : store.index.keyCount
   }
 
   /// Measures about `rows` more rows. Returns the length of the whole message when it is known. Errors: a compaction
@@ -128,8 +115,6 @@ package final class RangeComputation: SlicedReply {
     case .sizing(let rest):
       visit(rest, rows, wait) { byteCount += pairBytes($0) }
     case .collecting(let rest): collect(rest, keyBudget: rows * 8)  // a key costs a small part of a row
-    case .choosing(let best, let rest): try choose(best, rest, rows, wait)
-    case .ranking(let best): rank(best, rows * 4)
     case .readingValues: try readValues(rows, wait)
     case .sorting(var sort):
       stage = .finished  // lets go of the elements, so that they are sorted in place
@@ -316,7 +301,7 @@ package final class RangeComputation: SlicedReply {
         return !isCounted || rowCount < limit
       }
     }
-    if let missing { fetchAhead(from: missing, rows: limit - rowCount, keysOnly: request.keysOnly, wait) }
+    if let missing { fetchAhead(from: missing, rows: limit - rowCount, wait) }
     if let next = missing ?? next { return stage = .sizing(range.from(next)) }
     if !isCounted { plan.count = seen }
     if !request.countOnly { plan.more = (request.isPlain ? plan.count : passed) > rowCount }
@@ -324,14 +309,14 @@ package final class RangeComputation: SlicedReply {
   }
 
   /// Requests the rows of the reply from a missing one on.
-  private func fetchAhead(from key: Bytes, rows: Int, keysOnly: Bool, _ wait: DiskWait?) {
+  private func fetchAhead(from key: Bytes, rows: Int, _ wait: DiskWait?) {
     let rows: Int = min(rows, Limits.DiskReads.aheadRows)
     var hits: [RangePlan.Hit] = []
     _ = store.index.forEach(range.from(key), at: revision, keyBudget: store.sliceRows) { found in
       if request.passes(found.state) { hits.append(RangePlan.Hit(found)) }
       return hits.count < rows
     }
-    store.fetchAhead(hits[...], keysOnly: keysOnly, wait)
+    store.fetchAhead(hits[...], keysOnly: request.keysOnly, wait)
   }
 
   /// The same for a row of `plan.hits`. False if it is in memory.
@@ -367,7 +352,7 @@ package final class RangeComputation: SlicedReply {
     }
     if done == rowCount { return rest }
     if let stopped, slice.wait?.isPending == true {
-      fetchAhead(from: stopped, rows: rowCount - done, keysOnly: request.keysOnly, slice.wait)
+      fetchAhead(from: stopped, rows: rowCount - done, slice.wait)
     }
     guard let key = stopped ?? next else { broken("the index lost keys of a pinned revision") }
     return range.from(key)
@@ -394,46 +379,6 @@ package final class RangeComputation: SlicedReply {
     sort()
   }
 
-  private func choose(_ best: BestHits, _ rest: KeyRange, _ rows: Int, _ wait: DiskWait?) throws(RPCStatus) {
-    let limit: Int = request.sortedLimit
-    let needsValues: Bool = best.needsValues
-    let hasFilters: Bool = request.hasFilters
-    var readBytes: Int = 0
-    var stopped: Bytes?
-    let next = store.index.forEach(rest, at: revision, keyBudget: needsValues ? rows : rows * 8) { found in
-      if seen < limit, !hasFilters || request.passes(found.state) {
-        let hit: RangePlan.Hit = RangePlan.Hit(found)
-        if needsValues, readBytes >= Limits.Range.sliceBytes || store.mustWait(for: hit, keysOnly: false, wait)
-        {
-          stopped = Bytes(found.key)
-          return false
-        }
-        readBytes += store.offer(hit, to: best)
-      }
-      seen += 1
-      return true
-    }
-    if best.valueBytes > Limits.Range.sortedValueBytes { throw .tooMuchToSort }
-    if let stopped, wait?.isPending == true {
-      fetchAhead(from: stopped, rows: limit - seen, keysOnly: false, wait)
-    }
-    if let key: Bytes = stopped ?? next {
-      stage = .choosing(best, range.from(key))
-    } else {
-      plan.count = seen
-      plan.more = best.hasMore
-      rank(best, rows)
-    }
-  }
-
-  private func rank(_ best: BestHits, _ rows: Int) {
-    for _ in 0..<rows {
-      guard let hit: RangePlan.Hit = best.removeLast() else { return arrange(plan.hits.reversed()) }
-      plan.hits.append(hit)
-    }
-    stage = .ranking(best)
-  }
-
   /// As `Store.sort`, in slices.
   private func sort() {
     if case .unrecognized = request.sortOrder { return arrange(plan.hits) }
@@ -450,9 +395,8 @@ package final class RangeComputation: SlicedReply {
 
   private func readValues(_ rows: Int, _ wait: DiskWait?) throws(RPCStatus) {
     let end = min(plan.hits.count, valued.count + rows)
-    let lastByte: Int = values.count + Limits.Range.sliceBytes
     for place in valued.count..<end {
-      if values.count >= lastByte || mustWait(forHit: place, keysOnly: false, wait) { return }
+      if mustWait(forHit: place, keysOnly: false, wait) { return }
       let start = values.count
       store.withRow(at: plan.hits[place].modified) { values.append(StoredRecord($0).value) }
       valued.append(Valued(hit: plan.hits[place], value: start..<values.count))

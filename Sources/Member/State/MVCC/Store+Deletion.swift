@@ -64,7 +64,7 @@ extension Store {
   package func continueDeletions() {
     if isDeletionWaitingForDisk { return }
     writeRows(
-      budget: min(deletionSlice, Limits.Store.deletedRowsPerStep) + exchange(&waitingRows.owedWork, with: 0),
+      budget: min(deletionSlice, Limits.Store.deletionSliceKeys) + exchange(&waitingRows.owedWork, with: 0),
       waitingRows.wait)
   }
 
@@ -94,7 +94,7 @@ extension Store {
   /// The number of next keys that can be deleted without waiting for the disk. Detaching a key from its lease reads its row.
   private func keysInMemory(among count: Int, _ wait: DiskWait) -> Int {
     let deletion: DeferredDeletion = index.deferred[0]
-    guard deletion.listed == nil, !isCopy else { return count }
+    guard deletion.listed == nil else { return count }
     var readable: Int = count
     for (place, record) in index.records(from: deletion.next).prefix(count).enumerated()
     where record.isLeased && place - readable < Limits.DiskReads.aheadRows && deletion.covers(record) {
@@ -104,7 +104,7 @@ extension Store {
   }
 
   private func write(_ tombstone: KeyIndex.Tombstone) {
-    if let put: Revision = tombstone.leasedPut, !isCopy { detach(tombstone.key, recordAt: put) }
+    if let put: Revision = tombstone.leasedPut { detach(tombstone.key, recordAt: put) }
     backend.appendRow(
       tombstone.revision, isTombstone: true, record: KeyValue(key: Bytes(tombstone.key)).encoded())
   }

@@ -104,18 +104,6 @@ extension Store {
     return true
   }
 
-  package func hasKey(_ key: Bytes) -> Bool { key.withUnsafeBytes { index.current($0) != nil } }
-
-  /// Applies a revision that deletes the `count` keys of a range, and defers its rows: see `Store+Deletion`. Returns the span of the keys.
-  /// If the range has another number of keys, nothing changes and the result is nil.
-  package func followDeletion(of range: KeyRange, count: Int, at main: Int64) -> ClosedRange<Key>? {
-    guard main > currentRevision, count > 0, index.countLive(range) == count else { return nil }
-    add(index.deferDeletion(of: range, count: count, at: Revision(main: main)))
-    txnChanges = 0
-    follow(to: main)
-    return deferredSpan.take()
-  }
-
   /// Nothing changed up to `revision`.
   package func follow(to revision: Int64) {
     currentRevision = revision
@@ -126,7 +114,7 @@ extension Store {
     let outcome = pair.key.withUnsafeBytes { index.put($0, at: revision, isLeased: pair.lease != 0) }
     guard outcome.created == pair.createRevision, outcome.version == pair.version else { return false }
     let record = pair.encoded()
-    appendRow(revision, isTombstone: false, record: record)
+    backend.appendRow(revision, isTombstone: false, record: record)
     changes.append(
       Change(
         revision: revision, isDelete: false, isCreate: outcome.created == revision.main, key: pair.key,
@@ -136,7 +124,7 @@ extension Store {
 
   private func followDeletion(of key: Bytes, at revision: Revision, into changes: inout [Change]) -> Bool {
     guard key.withUnsafeBytes({ index.tombstone($0, at: revision) }) != nil else { return false }
-    appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
+    backend.appendRow(revision, isTombstone: true, record: KeyValue(key: key).encoded())
     changes.append(Change(deleting: key, at: revision))
     return true
   }

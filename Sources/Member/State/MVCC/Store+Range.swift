@@ -221,14 +221,6 @@ extension Store {
     return 1 + WireSize.delimited(count)
   }
 
-  /// The length of a key's newest record, if that can be told without reading it or waiting for the disk.
-  package func recordLength(of key: Bytes) -> Int? {
-    guard !isCold, !isDeleting, let state: KeyState = key.withUnsafeBytes({ index.current($0) }) else {
-      return nil
-    }
-    return backend.unverifiedLength(at: place(of: state.modified))
-  }
-
   /// Bytes around the rows.
   func frameBytes(_ header: ResponseHeader, _ plan: RangePlan) -> Int {
     var header = header
@@ -360,18 +352,6 @@ extension Store {
     let limit = request.sortedLimit
     var hits: [RangePlan.Hit] = []
     var count = 0
-    if let best = BestHits(request, keyCount: index.countLive(range)) {
-      index.forEach(range, at: at) { found in
-        if count < limit, request.passes(found.state) { offer(RangePlan.Hit(found), to: best) }
-        count += 1
-        return true
-      }
-      while let hit: RangePlan.Hit = best.removeLast() { hits.append(hit) }
-      plan.count = count
-      plan.more = best.hasMore
-      plan.hits = hits.reversed()
-      return
-    }
     index.forEach(range, at: at) { found in
       if count < limit, request.passes(found.state) { hits.append(RangePlan.Hit(found)) }
       count += 1
@@ -411,15 +391,15 @@ extension Store {
 
 /// The order of hits by version, created or modified revision.
 struct HitOrder {
-  let target: RangeRequest.SortTarget
-  let isDescending: Bool
+  private let target: RangeRequest.SortTarget
+  private let isDescending: Bool
   init(_ request: RangeRequest) { (target, isDescending) = (request.sortTarget, request.sortOrder == .descend) }
 
   func precedes(_ a: RangePlan.Hit, _ b: RangePlan.Hit) -> Bool {
     isDescending ? number(a) > number(b) : number(a) < number(b)
   }
 
-  func number(_ hit: RangePlan.Hit) -> Int64 {
+  private func number(_ hit: RangePlan.Hit) -> Int64 {
     switch target {
     case .version: hit.version
     case .create: hit.created
@@ -429,7 +409,7 @@ struct HitOrder {
 }
 
 extension RangeRequest {
-  var hasFilters: Bool {
+  private var hasFilters: Bool {
     minModRevision != 0 || maxModRevision != 0 || minCreateRevision != 0 || maxCreateRevision != 0
   }
 

@@ -39,12 +39,6 @@ extension TxnRequest {
   /// True if no branch, however nested, can write. As etcd 3.4: etcdserver/v3_server.go, isTxnReadonly.
   package var isReadOnly: Bool { success.allSatisfy(\.isReadOnly) && failure.allSatisfy(\.isReadOnly) }
 
-  /// True if a comparison in any branch has a range of keys, so that choosing the branch may take milliseconds.
-  package var comparesRanges: Bool {
-    compare.contains { !$0.rangeEnd.isEmpty } || success.contains(where: \.comparesRanges)
-      || failure.contains(where: \.comparesRanges)
-  }
-
   /// True if a range in any branch asks for a revision. No other range can fail.
   fileprivate var namesRevision: Bool {
     success.contains(where: \.namesRevision) || failure.contains(where: \.namesRevision)
@@ -62,10 +56,6 @@ extension TxnRequest {
 }
 
 extension RequestOp {
-  fileprivate var comparesRanges: Bool {
-    if case .requestTxn(let txn) = request { txn.comparesRanges } else { false }
-  }
-
   fileprivate var namesRevision: Bool {
     switch request {
     case .requestRange(let range): range.revision != 0
@@ -191,38 +181,32 @@ extension Store {
     var isEmpty = true
     var holds = true
     let cost = compare.costPerKey
-    // Taking them from the request for each key would cost more than the comparison.
-    let target: Compare.CompareTarget = compare.target
-    let result: Compare.CompareResult = compare.result
-    let number: Int64 = compare.number
-    let bytes: Bytes = compare.bytes
     var left = budget
     counters.ranges += 1
     let past: Int64? = pastVisibleRevision
     index.forEach(KeyRange(compare.key, compare.rangeEnd), at: past) { found in
       isEmpty = false
       left -= cost
-      guard left >= 0 else {
-        holds = false
-        return false
-      }
-      let order: Int =
-        switch target {
-        case .version: Self.order(found.state.version, number)
-        case .create: Self.order(found.state.created, number)
-        case .mod: Self.order(found.state.modified.main, number)
-        case .value: valueOrder(found.state.modified, bytes)
-        case .lease:
-          Self.order(found.isLeased || past != nil ? lease(at: found.state.modified).rawValue : 0, number)
-        case .unrecognized: 0
-        }
-      holds = Self.holds(result, order)
+      holds = left >= 0 && self.holds(compare, found.state, mayBeLeased: found.isLeased || past != nil)
       return holds
     }
     budget = left
     if !isEmpty { return holds }
     if compare.target == .value { return false }
     return Self.holds(compare.result, Self.order(0, compare.number))
+  }
+
+  private func holds(_ compare: Compare, _ state: KeyState, mayBeLeased: Bool) -> Bool {
+    let order: Int
+    switch compare.target {
+    case .version: order = Self.order(state.version, compare.number)
+    case .create: order = Self.order(state.created, compare.number)
+    case .mod: order = Self.order(state.modified.main, compare.number)
+    case .value: order = valueOrder(state.modified, compare.bytes)
+    case .lease: order = Self.order(mayBeLeased ? lease(at: state.modified).rawValue : 0, compare.number)
+    case .unrecognized: order = 0
+    }
+    return Self.holds(compare.result, order)
   }
 
   private func valueOrder(_ revision: Revision, _ other: Bytes) -> Int {

@@ -27,6 +27,6 @@ extension Limits.Repair {
 extension Limits.Store {
   /// Share of the quota in use below which a member clears its own NOSPACE alarm.
   static var quotaAlarmEndPercent: Int64 { 90 }
-  /// Rows that a HashKV request hashes in one step: about a quarter of a millisecond.
-  package static var hashedRowsPerStep: Int { 1_000 }
+  /// Rows that a HashKV request hashes per turn of the loop: about half a millisecond.
+  package static var hashedRowsPerTurn: Int { 2_000 }
 }

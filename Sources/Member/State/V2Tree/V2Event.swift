@@ -43,24 +43,11 @@ package struct V2Event: Sendable, Equatable {
 // MARK: JSON, leaving out what is empty, in Go's order
 
 extension V2NodeView {
-  /// - Parameter forClient: keys are written without the prefix that all keys of clients have in the store.
-  func write(to writer: inout JSONWriter, forClient: Bool) {
+  package func write(to writer: inout JSONWriter) {
     var isFirst = true
-    writeHead(to: &writer, forClient: forClient, &isFirst)
-    if !nodes.isEmpty {
-      writer.member("nodes", &isFirst)
-      writer.array(nodes) { $0.write(to: &$1, forClient: forClient) }
-    }
-    writeTail(to: &writer, &isFirst)
-  }
-
-  /// The fields before the children.
-  func writeHead(to writer: inout JSONWriter, forClient: Bool, _ isFirst: inout Bool) {
-    let root: String = V2KeyRequest.root
-    let skipped: Int = forClient && key.startsWithBytes(of: root) ? root.utf8.count : 0
-    if key.utf8.count > skipped {
+    if !key.isEmpty {
       writer.member("key", &isFirst)
-      key.withSpan { writer.string(utf8: $0.extracting(skipped...)) }
+      writer.string(key)
     }
     if let value {
       writer.member("value", &isFirst)
@@ -78,10 +65,10 @@ extension V2NodeView {
       writer.member("ttl", &isFirst)
       writer.integer(ttl)
     }
-  }
-
-  /// The fields after the children, and the end of the object.
-  func writeTail(to writer: inout JSONWriter, _ isFirst: inout Bool) {
+    if !nodes.isEmpty {
+      writer.member("nodes", &isFirst)
+      writer.array(nodes) { $0.write(to: &$1) }
+    }
     if modifiedIndex != 0 {
       writer.member("modifiedIndex", &isFirst)
       writer.integer(modifiedIndex)
@@ -107,17 +94,16 @@ extension V2NodeView {
 }
 
 extension V2Event {
-  func write(to writer: inout JSONWriter, forClient: Bool = false) {
-    writer.raw("{\"action\":" as StaticString)
+  package func write(to writer: inout JSONWriter) {
+    writer.raw("{\"action\":")
     writer.string(action.rawValue)
-    writer.raw(",\"node\":" as StaticString)
-    node.write(to: &writer, forClient: forClient)
+    writer.raw(",\"node\":")
+    node.write(to: &writer)
     if let previous {
       writer.raw(",\"prevNode\":")
-      previous.write(to: &writer, forClient: forClient)
+      previous.write(to: &writer)
     }
-    // Go's copy for clients drops the refresh flag. See v2store/event.go, Clone.
-    if isRefresh, !forClient { writer.raw(",\"refresh\":true") }
+    if isRefresh { writer.raw(",\"refresh\":true") }
     writer.raw("}")
   }
 

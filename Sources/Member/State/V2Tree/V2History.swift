@@ -48,9 +48,8 @@ struct V2History: Sendable {
     var found: [V2Event] = []
     let prefix = key == "/" ? "/" : key + "/"
     for offset in 0..<events.count {
-      let place: Int = (start + offset) % events.count
-      guard events[place].index >= index, !events[place].isRefresh else { continue }
-      let event = events[place]
+      let event = events[(start + offset) % events.count]
+      guard event.index >= index, !event.isRefresh else { continue }
       guard matches(event, key: key, prefix: prefix, recursive: recursive) else { continue }
       if skipsHidden, V2Path.isHidden(event.node.key, from: key) { continue }
       found.append(event)

@@ -34,8 +34,7 @@ package struct V2Image: Sendable {
   }
 
   private func digest(below node: V2Node) -> UInt64 {
-    (node.children ?? V2Children()).reduce(0) { sum, entry in
-      let child: V2Node = entry.node
+    (node.children ?? [:]).values.reduce(0) { sum, child in
       if child.path.hasReplacementCharacter { return sum }
       let content: Bytes = child.isDirectory ? [0] : [1] + child.value.comparableBytes
       return sum &+ UInt64(CRC32C.of(child.path.bytes + content)) &+ digest(below: child)
@@ -61,12 +60,12 @@ package struct V2Image: Sendable {
   private func writeChildren(of node: V2Node, to writer: inout JSONWriter) {
     guard let children = node.children else { return writer.null() }
     var isFirst = true
-    for child in children {
+    for (name, child) in children.sorted(by: { $0.key < $1.key }) {
       writer.raw(isFirst ? "{" : ",")
       isFirst = false
-      writer.string(child.name.text)
+      writer.string(name.text)
       writer.raw(":")
-      write(child.node, to: &writer)
+      write(child, to: &writer)
     }
     writer.endObject(isFirst)
   }

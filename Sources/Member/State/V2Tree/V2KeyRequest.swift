@@ -41,7 +41,7 @@ package struct V2KeyRequest: Sendable {
     request.prevExist = try Self.read(form[.prevExist], GoNumber.bool, or: .invalidField, name: "prevExist")
     request.refresh = try Self.read(form[.refresh], GoNumber.bool, or: .invalidField, name: "refresh")
     if request.refresh == true { try Self.checkRefresh(form) }
-    if V2Path.isTooDeep(place) {
+    guard V2Path.parts(place).count <= Limits.V2.pathDepth else {
       throw V2Error(.invalidForm, cause: "a key may lie \(Limits.V2.pathDepth) directories deep")
     }
   }
@@ -78,14 +78,18 @@ package struct V2KeyRequest: Sendable {
 extension V2Event {
   /// The event as a line of JSON for clients, without the prefix of their keys.
   package func clientLine(hidesNodes: Bool = false) -> Bytes {
+    var event = self
+    // Go's copy for clients drops the refresh flag. See v2store/event.go, Clone.
+    event.isRefresh = false
     var writer = JSONWriter()
-    writer.reserve(256)
     if hidesNodes, [.set, .compareAndSwap, .create, .update].contains(action) {
       writer.raw("{\"action\":")
       writer.string(action.rawValue)
       writer.raw("}")
     } else {
-      write(to: &writer, forClient: true)
+      event.node.trimKeys()
+      event.previous?.trimKeys()
+      event.write(to: &writer)
     }
     writer.raw(0x0a)
     return writer.bytes
@@ -104,6 +108,11 @@ extension V2Event {
 }
 
 extension V2NodeView {
+  fileprivate mutating func trimKeys() {
+    key = V2Path.trimmed(key, prefix: V2KeyRequest.root)
+    for index in nodes.indices { nodes[index].trimKeys() }
+  }
+
   fileprivate mutating func extendKeys() {
     key = V2KeyRequest.root + key
     for index in nodes.indices { nodes[index].extendKeys() }

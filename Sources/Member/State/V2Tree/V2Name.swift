@@ -5,9 +5,7 @@ import EtcdBase
 struct V2Name: Hashable, Comparable, Sendable {
   let text: String
   init(_ text: String) { self.text = text }
-
-  /// Names that begin with an underscore are not listed.
-  var isHidden: Bool { text.utf8.first == UInt8(ascii: "_") }
+  init(_ text: Substring) { self.text = String(text) }
 
   static func == (a: V2Name, b: V2Name) -> Bool { a.text.hasBytes(of: b.text) }
 
@@ -19,20 +17,16 @@ struct V2Name: Hashable, Comparable, Sendable {
 extension String {
   /// True if both are the same bytes.
   func hasBytes(of other: String) -> Bool {
-    utf8.count == other.utf8.count && withSpan { own in other.withSpan { compareBytes(own, $0) == 0 } }
+    utf8.count == other.utf8.count && utf8.elementsEqual(other.utf8)
   }
 
-  /// Bytewise order.
+  /// Bytewise order. Directories with very many keys are sorted by it.
   func precedesBytes(of other: String) -> Bool {
     withSpan { own in other.withSpan { compareBytes(own, $0) < 0 } }
   }
 
   /// True if the bytes of `prefix` come first, even if they end inside a character.
-  package func startsWithBytes(of prefix: String) -> Bool {
-    let count: Int = prefix.utf8.count
-    return count <= utf8.count
-      && withSpan { own in prefix.withSpan { compareBytes(own.extracting(0..<count), $0) == 0 } }
-  }
+  package func startsWithBytes(of prefix: String) -> Bool { utf8.starts(with: prefix.utf8) }
 }
 
 // Go members accept invalid UTF-8. Their snapshots replace each invalid byte with U+FFFD, but Swift, when it decodes the same text from the

@@ -3,7 +3,7 @@ import EtcdBase
 /// A file or directory of the v2 tree. As etcd 3.4: v2store/node.go.
 ///
 /// Other threads may read a node of an earlier epoch, so the store changes only a copy of it: see `V2Store+Branches`. They never read
-/// `counts`, `due` and `knownHash`.
+/// `counts` and `due`.
 final class V2Node: @unchecked Sendable {
   /// Of a node and everything below it.
   struct Counts: Equatable {
@@ -24,12 +24,10 @@ final class V2Node: @unchecked Sendable {
   var expiry: Int64?
   var value: String
   /// Nil for files.
-  var children: V2Children?
+  var children: [V2Name: V2Node]?
   var counts: Counts
   /// This node's valid entry in the expiry queue. Older entries are ignored.
   var due: V2Due?
-  /// The hash of the content, or 0 if it was not computed since the node was last made writable.
-  var knownHash: Int = 0
   private(set) var epoch: Int = 0
 
   convenience init(path: String, value: String = "", isDirectory: Bool, index: UInt64, expiry: Int64? = nil) {
@@ -47,7 +45,7 @@ final class V2Node: @unchecked Sendable {
     self.modifiedIndex = modifiedIndex
     self.expiry = expiry
     self.value = value
-    children = isDirectory ? V2Children() : nil
+    children = isDirectory ? [:] : nil
     counts = Counts(files: isDirectory ? 0 : 1, expiring: expiry == nil ? 0 : 1)
   }
 
@@ -63,7 +61,7 @@ final class V2Node: @unchecked Sendable {
 
   /// Adds or replaces a child. Returns the change of `counts`, which the caller makes here and above.
   func setChild(_ name: V2Name, _ child: V2Node) -> Counts {
-    children?.set(name, child).map { child.counts + -$0.counts } ?? child.counts
+    children?.updateValue(child, forKey: name).map { child.counts + -$0.counts } ?? child.counts
   }
 
   /// Adds a child to a directory that is not in a tree yet.
@@ -72,10 +70,12 @@ final class V2Node: @unchecked Sendable {
   }
 
   var isDirectory: Bool { children != nil }
-  var name: V2Name { V2Path.name(path) }
+  var name: V2Name { V2Name(V2Path.split(path).name) }
+  /// Names that begin with an underscore are not listed.
+  var isHidden: Bool { name.text.utf8.first == UInt8(ascii: "_") }
 
-  /// The children that are not hidden.
-  var listedChildren: [V2Children.Entry] { children?.filter { !$0.name.isHidden } ?? [] }
+  /// Children by name, so that every member visits them in the same order.
+  var sortedChildren: [V2Node] { (children ?? [:]).sorted { $0.key < $1.key }.map(\.value) }
 
   /// Describes why the values do not match. Nil if they do. An empty value or index 0 matches everything.
   func mismatch(value wanted: String, index: UInt64) -> String? {
@@ -104,7 +104,7 @@ final class V2Node: @unchecked Sendable {
     var view = view(now: now)
     view.key = key
     guard isDirectory else { return view }
-    view.nodes = listedChildren.map(\.node).map {
+    view.nodes = sortedChildren.filter { !$0.isHidden }.map {
       recursive && $0.isDirectory ? $0.listing(key: $0.path, recursive: true, now: now) : $0.view(now: now)
     }
     return view
@@ -112,17 +112,16 @@ final class V2Node: @unchecked Sendable {
 
   /// True if a listing would have more than `limit` nodes. Each kilobyte of a value counts as one more.
   func hasMore(than limit: Int, recursive: Bool) -> Bool {
-    var left = limit - value.utf8.count / Limits.Range.rowBytes
+    var left = limit
     return exhausts(&left, recursive: recursive)
   }
 
   private func exhausts(_ left: inout Int, recursive: Bool) -> Bool {
     left -= children?.count ?? 0
     if left < 0 { return true }
-    guard let children else { return false }
-    return children.contains { child in
-      left -= child.node.value.utf8.count / Limits.Range.rowBytes
-      return recursive && child.node.isDirectory ? child.node.exhausts(&left, recursive: true) : left < 0
+    return (children ?? [:]).values.contains { child in
+      left -= child.value.utf8.count / Limits.Range.rowBytes
+      return recursive ? child.exhausts(&left, recursive: true) : left < 0
     }
   }
 

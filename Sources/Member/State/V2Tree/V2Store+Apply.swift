@@ -5,7 +5,7 @@ import EtcdWire
 package enum V2Outcome: Sendable, Equatable {
   case event(V2Event)
   case failure(V2Error)
-  /// The node may be read now. It is too large for every member to read it while applying.
+  /// The directory may be read now. It is too large for every member to read it while applying.
   case readable
   /// Done, without a result: a member's attributes, the version, SYNC.
   case done
@@ -59,7 +59,7 @@ extension V2Store {
   private func checkPlace(_ path: String) throws(V2Error) {
     let path = path.cleanPath
     if path.startsWithBytes(of: "/0/") { throw failure(.rootIsReadOnly, "/") }
-    if V2Path.isTooDeep(path) {
+    if path.utf8.count > Limits.V2.pathDepth, V2Path.parts(path).count > Limits.V2.pathDepth {
       throw failure(.invalidForm, "a key may lie \(Limits.V2.pathDepth) directories deep")
     }
   }

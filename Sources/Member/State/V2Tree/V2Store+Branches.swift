@@ -3,7 +3,7 @@ import EtcdBase
 // The tree is copied on write, so that a snapshot or a listing costs the loop nothing.
 //
 // `freeze` begins a new epoch. No node of an earlier epoch changes any more: a write first copies the nodes on its branch. The first write
-// to a directory thus copies one chunk of its table, but none of its children.
+// to a directory thus copies the directory's table, but none of its children.
 
 /// Large directories that were removed. Freeing them takes long, so the owner leaves it to a thread.
 package final class V2Removed: @unchecked Sendable {
@@ -14,7 +14,7 @@ package final class V2Removed: @unchecked Sendable {
 }
 
 extension V2Store {
-  /// From now on the nodes that the tree has now do not change, so another thread or a later turn may read them.
+  /// From now on another thread may read the nodes that the tree has now.
   func freeze() { epoch += 1 }
 
   /// The node at a path that exists, ready to be changed. Adds `change` to its counts and to those of the directories above it.
@@ -22,8 +22,8 @@ extension V2Store {
   func writable(_ path: String, adding change: V2Node.Counts = V2Node.Counts()) -> V2Node {
     var node: V2Node = writableRoot()
     node.counts = node.counts + change
-    for name in V2Path.Names(path.cleanPath) {
-      guard let child: V2Node = writableChild(name, of: node) else { broken("no v2 node at \(path)") }
+    for part in V2Path.parts(path.cleanPath) {
+      guard let child: V2Node = writableChild(V2Name(part), of: node) else { broken("no v2 node at \(path)") }
       child.counts = child.counts + change
       node = child
     }
@@ -32,17 +32,15 @@ extension V2Store {
 
   func writableRoot() -> V2Node {
     if root.epoch != epoch { root = root.copy(in: epoch) }
-    root.knownHash = 0
     return root
   }
 
   /// - Parameter directory: it is writable.
   func writableChild(_ name: V2Name, of directory: V2Node) -> V2Node? {
     guard let child: V2Node = directory.children?[name] else { return nil }
-    child.knownHash = 0
     if child.epoch == epoch { return child }
     let copy: V2Node = child.copy(in: epoch)
-    directory.children?.set(name, copy)
+    directory.children?[name] = copy
     return copy
   }
 
@@ -54,7 +52,7 @@ extension V2Store {
     }
     if node === root { return }
     let path: String = path.cleanPath
-    writable(V2Path.parent(path), adding: -node.counts).children?.remove(V2Path.name(path))
+    writable(V2Path.parent(path), adding: -node.counts).children?[V2Name(V2Path.split(path).name)] = nil
     if node.hasMore(than: Limits.V2.listedNodes, recursive: true) { removed?.directories.append(node) }
   }
 

@@ -5,45 +5,31 @@ import EtcdBase
 // Not every change has an event. Writes to hidden keys and refreshed times to live only raise the index. So the copy is exact while
 // no index is missing.
 
-/// The tree that the reply to a recursive read shows. Any thread may build it, and one store may then install it.
-package struct V2Copy: Sendable {
-  package let index: UInt64
-  package let isDirectory: Bool
-  /// The index at which the newest file was created.
-  package let newestFile: UInt64
-  fileprivate let root: V2Node = V2Node(path: "/", isDirectory: true, index: 0)
-
-  package init(_ reply: V2Event) {
+extension V2Store {
+  /// Replaces all keys of clients by the reply to a recursive read.
+  ///
+  /// - Parameters:
+  ///   - reply: its node is a directory.
+  ///   - events: what watchers know already, in order. Those after the read are applied again.
+  /// - Returns: whether the copy is exact.
+  package func install(_ reply: V2Event, followedBy events: [V2Event]) -> Bool {
+    expiries = BinaryHeap()
+    root = V2Node(path: "/", isDirectory: true, index: 0)
+    add(reply.node, to: root)
     index = reply.etcdIndex
-    isDirectory = reply.node.isDirectory
-    newestFile = reply.node.newestFile
-    Self.add(reply.node, to: root)
-    _ = root.contentHash
+    var isExact = true
+    for event in events where event.index > index { isExact = apply(event, notifies: false) && isExact }
+    return isExact
   }
 
-  /// The nodes are not queued for expiry: a copy gets an event for it.
-  private static func add(_ view: V2NodeView, to parent: V2Node) {
+  private func add(_ view: V2NodeView, to parent: V2Node) {
     let node = V2Node(
       path: view.key, createdIndex: view.createdIndex, modifiedIndex: view.modifiedIndex,
       expiry: view.expiration,
       value: view.value ?? "", isDirectory: view.isDirectory)
+    schedule(node, at: view.key)
     for child in view.nodes { add(child, to: node) }
     parent.adopt(node, as: node.name)
-  }
-}
-
-extension V2Store {
-  /// Replaces all keys of clients by a copy of a directory.
-  ///
-  /// - Parameter events: what watchers know already, in order. Those after the read are applied again.
-  /// - Returns: whether the copy is exact.
-  package func install(_ copy: V2Copy, followedBy events: [V2Event]) -> Bool {
-    expiries = BinaryHeap()
-    root = copy.root
-    index = copy.index
-    var isExact = true
-    for event in events where event.index > index { isExact = apply(event, notifies: false) && isExact }
-    return isExact
   }
 
   /// Applies an event of the other store and notifies watchers. Events come in the order of their indices.
@@ -104,16 +90,14 @@ extension V2Store {
 
 extension V2NodeView {
   /// The index at which the newest file was created, here or below.
-  fileprivate var newestFile: UInt64 { nodes.reduce(isDirectory ? 0 : createdIndex) { max($0, $1.newestFile) } }
+  package var newestFile: UInt64 { nodes.reduce(isDirectory ? 0 : createdIndex) { max($0, $1.newestFile) } }
 }
 
 extension V2Node {
   fileprivate var contentHash: Int {
-    if knownHash != 0 { return knownHash }
     var hasher = Hasher()
     hasher.combine(path)
     hasher.combine(value)
-    knownHash = (children ?? V2Children()).reduce(hasher.finalize()) { $0 &+ $1.node.contentHash }
-    return knownHash
+    return (children ?? [:]).values.reduce(hasher.finalize()) { $0 &+ $1.contentHash }
   }
 }

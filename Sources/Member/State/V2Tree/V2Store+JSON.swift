@@ -62,10 +62,9 @@ extension V2Store {
   /// Number of keys that clients see, without directories. Nil if clients have no data at all, including users and
   /// roles.
   package var clientKeyCount: Int? {
-    let keys: V2Node? = root.children?[V2Name("1")]
-    let hasData: Bool =
-      keys?.children?.isEmpty == false || root.children?[V2Name("2")]?.children?.isEmpty == false
-    return hasData ? keys?.counts.files ?? 0 : nil
+    let held = ["1", "2"].compactMap { root.children?[V2Name($0)]?.children }
+    if held.allSatisfy(\.isEmpty) { return nil }
+    return root.children?[V2Name("1")]?.counts.files ?? 0
   }
 
   /// - Parameter place: where the node is in the tree. Damaged data may name another path.

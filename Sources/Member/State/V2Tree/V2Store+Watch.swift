@@ -1,40 +1,37 @@
 import EtcdBase
 
-// A write only queues a notice for each watched path that it concerns. The watchers are visited later, a few at a time, by
-// `nextNotifications`. A watcher gets only the notices that were queued after it began, so the delay changes nothing that it sees.
-
 /// A watch on a path, for one event or a stream of them.
 struct V2Watcher {
   var path: V2Name
   var recursive: Bool
   var stream: Bool
   var since: UInt64
-  /// The number of the first notice that may concern it.
-  var firstNotice: Int
   /// The last event that it got. A removal reaches a stream through its own path and those above.
   var lastIndex: UInt64 = 0
-  /// The watchers before and behind it in the list of its path.
+  /// Notifications that its owner has not received yet.
+  var waiting = 0
+  /// True while it is in the list of its path. False after its last event, or if its owner is gone.
+  var isListed = false
+  /// Its owner is gone.
+  var isOwnerGone = false
+  /// The watchers before and behind it at the same path, in order of creation.
   var before: Int?
   var after: Int?
 }
 
-/// The watchers of one path, as a linked list. The recursive ones come first, so that an event below the path visits no others. Each kind
-/// is in the order of creation.
+/// The watchers of one path, as a linked list.
 struct V2WatcherList {
-  var first: Int?
-  var last: Int?
-  var lastRecursive: Int?
-  var count: Int = 0
-  var recursiveCount: Int = 0
+  var first: Int
+  var last: Int
 }
 
 /// An event for a watcher.
 package struct V2Notification: Sendable, Equatable {
   package var watcher: Int
   package var event: V2Event
-  /// The watcher has ended, and the next watcher may get its number: it wanted only one event, or it is too far behind.
+  /// The watcher ends with this event: it wanted only one, or it is too far behind.
   package var isLast: Bool
-  /// The watcher ends without this event.
+  /// Too many events waited, so the watcher ends without this one.
   package var isMissed = false
 }
 
@@ -71,125 +68,75 @@ extension V2Store {
     if !stream, !past.isEmpty { return V2WatchStart(watcher: nil, startIndex: index, past: past) }
     let watcher = watchers.insert(
       V2Watcher(
-        path: V2Name(path), recursive: recursive, stream: stream, since: since,
-        firstNotice: notices.nextNumber, lastIndex: past.last?.index ?? 0))
+        path: V2Name(path), recursive: recursive, stream: stream, since: since, lastIndex: past.last?.index ?? 0
+      ))
     link(watcher)
     return V2WatchStart(watcher: watcher, startIndex: index, past: past)
   }
 
-  /// Ends a watcher, which gets no further notification.
+  /// Removes a watcher whose owner is gone.
   package func removeWatcher(_ watcher: Int) {
-    guard watchers.contains(watcher) else { return }
-    let it: V2Watcher = watchers[watcher]
-    watchers.remove(at: watcher)
-    watcherCount -= 1
-    if notices.current?.nextWatcher == watcher { notices.current?.nextWatcher = it.after }
-    if let before = it.before { watchers[before].after = it.after }
-    if let after = it.after { watchers[after].before = it.before }
-    guard let place = watchersByPath.index(forKey: it.path) else { broken("a v2 watcher is in no list") }
-    var list: V2WatcherList = watchersByPath.values[place]
-    list.count -= 1
-    if it.recursive { list.recursiveCount -= 1 }
-    if list.first == watcher { list.first = it.after }
-    if list.last == watcher { list.last = it.before }
-    if list.lastRecursive == watcher { list.lastRecursive = it.before }
-    if list.count == 0 { watchersByPath.remove(at: place) } else { watchersByPath.values[place] = list }
+    guard watchers.contains(watcher), !watchers[watcher].isOwnerGone else { return }
+    if watchers[watcher].isListed { unlink(watcher) }
+    if watchers[watcher].waiting == 0 {
+      watchers.remove(at: watcher)
+    } else {
+      watchers[watcher].isOwnerGone = true
+    }
   }
+
+  /// Returns up to `limit` notifications, oldest first. Each is returned once.
+  package func nextNotifications(limit: Int = .max) -> [V2Notification] {
+    if !hasNotifications { return [] }
+    let end = notificationsTaken + min(limit, notifications.count - notificationsTaken)
+    let taken = notifications[notificationsTaken..<end].filter { notice in
+      let isHeard = !watchers[notice.watcher].isOwnerGone
+      watchers[notice.watcher].waiting -= 1
+      if watchers[notice.watcher].waiting == 0, !watchers[notice.watcher].isListed {
+        watchers.remove(at: notice.watcher)
+      }
+      return isHeard
+    }
+    notificationsTaken = end
+    if notificationsTaken == notifications.count {
+      notifications.removeAll(keepingCapacity: notifications.count <= Limits.V2.historyEvents)
+      notificationsTaken = 0
+    }
+    return taken
+  }
+
+  package var hasNotifications: Bool { notificationsTaken < notifications.count }
+
+  // MARK: Lists of watchers
 
   private func link(_ watcher: Int) {
-    let path: V2Name = watchers[watcher].path
-    let isRecursive: Bool = watchers[watcher].recursive
-    var list: V2WatcherList = watchersByPath[path] ?? V2WatcherList()
-    let before: Int? = isRecursive ? list.lastRecursive : list.last
-    let after: Int? = isRecursive ? firstPlainWatcher(of: list) : nil
-    watchers[watcher].before = before
-    watchers[watcher].after = after
-    if let before { watchers[before].after = watcher } else { list.first = watcher }
-    if let after { watchers[after].before = watcher } else { list.last = watcher }
-    if isRecursive {
-      list.lastRecursive = watcher
-      list.recursiveCount += 1
-    }
-    list.count += 1
-    watchersByPath[path] = list
+    let path = watchers[watcher].path
+    watchers[watcher].isListed = true
     watcherCount += 1
-  }
-
-  /// The first one that is not recursive.
-  private func firstPlainWatcher(of list: V2WatcherList) -> Int? {
-    guard let last: Int = list.lastRecursive else { return list.first }
-    return watchers[last].after
-  }
-
-  // MARK: Delivering
-
-  package var hasNotifications: Bool { !notices.isEmpty }
-
-  /// True if the caller must take notifications at once, because the queue would otherwise grow without bound.
-  package var isOverrun: Bool { notices.isOverrun }
-
-  /// Visits up to `limit` watchers and removed nodes, and returns the notifications that result, oldest first. Each is returned once.
-  package func nextNotifications(limit: Int = .max) -> [V2Notification] {
-    var found: [V2Notification] = []
-    var visits: Int = 0
-    while visits < limit, hasNotifications {
-      visits += 1
-      if notices.current?.nextWatcher == nil { findWatchers() }
-      if let notification: V2Notification = visitWatcher() { found.append(notification) }
+    guard let list = watchersByPath[path] else {
+      watchersByPath[path] = V2WatcherList(first: watcher, last: watcher)
+      return
     }
-    return found
+    watchers[list.last].after = watcher
+    watchers[watcher].before = list.last
+    watchersByPath[path]?.last = watcher
   }
 
-  /// Moves on to the next removed node, children before their directory, or else to the next notice.
-  private func findWatchers() {
-    switch notices.current?.walk.next() {
-    case .child(let entry)? where entry.node.isDirectory:
-      notices.current?.walk.enter(entry.node)
-      notices.current?.enteredPaths.append(entry.node.path)
-    case .child(let entry)?: selectWatchers(of: V2Name(entry.node.path))
-    case .end?:
-      if let path: String = notices.current?.enteredPaths.popLast() { selectWatchers(of: V2Name(path)) }
-    case nil: beginNotice()
+  private func unlink(_ watcher: Int) {
+    let it = watchers[watcher]
+    watchers[watcher].isListed = false
+    watchers[watcher].before = nil
+    watchers[watcher].after = nil
+    watcherCount -= 1
+    if let before = it.before { watchers[before].after = it.after }
+    if let after = it.after { watchers[after].before = it.before }
+    switch (it.before, it.after) {
+    case (nil, nil): watchersByPath[it.path] = nil
+    case (nil, let after?): watchersByPath[it.path]?.first = after
+    case (let before?, nil): watchersByPath[it.path]?.last = before
+    case (_?, _?): break
     }
   }
-
-  private func beginNotice() {
-    switch notices.advance() {
-    case .path(let path, let isChanged)?:
-      notices.current?.isChanged = isChanged
-      selectWatchers(of: path)
-    case .ended(let path)?:
-      notices.current?.isMissed = true
-      selectWatchers(of: path)
-    case .below(let directory)?: notices.current?.walk.enter(directory)
-    case nil: break
-    }
-  }
-
-  private func selectWatchers(of path: V2Name) {
-    let first: Int? = watchersByPath[path]?.first
-    notices.current?.nextWatcher = first
-  }
-
-  private func visitWatcher() -> V2Notification? {
-    guard let watcher: Int = notices.current?.nextWatcher, let notice: V2Notices.Current = notices.current
-    else { return nil }
-    let it: V2Watcher = watchers[watcher]
-    // Both conditions also hold for the remaining watchers of this kind.
-    guard it.firstNotice <= notice.number, it.recursive || notice.isChanged else {
-      let next: Int? = it.recursive ? watchersByPath[it.path].flatMap(firstPlainWatcher) : nil
-      notices.current?.nextWatcher = next
-      return nil
-    }
-    notices.current?.nextWatcher = it.after
-    let isUnseen: Bool = notice.event.index >= it.since && notice.event.index > it.lastIndex
-    guard isUnseen || notice.isMissed else { return nil }
-    let isLast: Bool = !it.stream || notice.isMissed || notice.endsStreams
-    if isLast { removeWatcher(watcher) } else { watchers[watcher].lastIndex = notice.event.index }
-    return V2Notification(watcher: watcher, event: notice.event, isLast: isLast, isMissed: notice.isMissed)
-  }
-
-  // MARK: Queuing
 
   /// Adds an event to the history and notifies the watchers of its path and of all paths above.
   func record(_ event: V2Event) {
@@ -221,24 +168,56 @@ extension V2Store {
   /// These watchers would miss events, so they end without one.
   func endWatchers(because event: V2Event?) {
     let event = event ?? V2Event(.get, key: "/", modifiedIndex: index, createdIndex: index)
-    for (path, list) in watchersByPath { notices.append(event, for: .ended(path), deliveries: list.count) }
+    for list in watchersByPath.values.map(\.first) {
+      var next: Int? = list
+      while let watcher = next {
+        next = watchers[watcher].after
+        notifications.append(V2Notification(watcher: watcher, event: event, isLast: true, isMissed: true))
+        watchers[watcher].waiting += 1
+        unlink(watcher)
+      }
+    }
   }
 
-  /// Queues the removal of a directory for the watchers below it. A large directory is not walked if none of its keys is watched.
+  /// Notifies the watchers below a removed directory: children in order, and before their directories. There may be
+  /// very many nodes, so this visits the watchers.
   func notifyBelow(_ directory: V2Node, _ event: V2Event) {
-    let prefix: String = directory.path + "/"
-    let isWorthChecking: Bool = watchersByPath.count < directory.counts.files
-    if isWorthChecking, !watchersByPath.keys.contains(where: { $0.text.startsWithBytes(of: prefix) }) { return }
-    notices.append(event, for: .below(directory), deliveries: 1)
+    let prefix = directory.path == "/" ? "/" : directory.path + "/"
+    let watched = watchersByPath.keys.filter {
+      $0.text.startsWithBytes(of: prefix) && (try? find($0.text)) != nil
+    }
+    let paths = watched.map { (text: $0.text, parts: V2Path.parts($0.text).map { V2Name($0) }) }
+    for path in paths.sorted(by: { Self.isDeeperOrEarlier($0.parts, $1.parts) }) {
+      notify(event, at: path.text, isRemoval: true)
+    }
+  }
+
+  private static func isDeeperOrEarlier(_ a: [V2Name], _ b: [V2Name]) -> Bool {
+    for (one, other) in zip(a, b) where one != other { return one < other }
+    return a.count > b.count
   }
 
   func notify(_ event: V2Event, at path: String, isRemoval: Bool) {
     guard let list = watchersByPath[V2Name(path)] else { return }
     let isOwnPath = event.node.key.hasBytes(of: path)
-    let isChanged: Bool = isOwnPath || isRemoval
-    let deliveries: Int = isChanged ? list.count : list.recursiveCount
-    guard deliveries > 0 else { return }
     if !isOwnPath, V2Path.isHidden(event.node.key, from: path) { return }
-    notices.append(event, for: .path(V2Name(path), isChanged: isChanged), deliveries: deliveries)
+    var next: Int? = list.first
+    while let watcher = next {
+      let it = watchers[watcher]
+      next = it.after
+      if it.recursive || isOwnPath || isRemoval, event.index >= it.since, event.index > it.lastIndex {
+        deliver(watcher, event)
+      }
+    }
+  }
+
+  /// A watcher whose owner is too slow ends. As etcd 3.4: v2store/watcher.go, notify.
+  private func deliver(_ watcher: Int, _ event: V2Event) {
+    let isMissed = watchers[watcher].waiting >= Limits.V2.unreadEvents
+    let isLast = isMissed || !watchers[watcher].stream
+    notifications.append(V2Notification(watcher: watcher, event: event, isLast: isLast, isMissed: isMissed))
+    watchers[watcher].lastIndex = event.index
+    watchers[watcher].waiting += 1
+    if isLast { unlink(watcher) }
   }
 }

@@ -37,8 +37,12 @@ extension V2Store {
   ) throws(V2Error) -> V2Event {
     try counted(\.setsSuccess, \.setsFail) { () throws(V2Error) in
       var value = value
-      // If a file is in the way, `make` fails as `find` would.
-      let old: V2Node? = lifetime.isRefresh ? try find(path) : node(at: path)
+      var old: V2Node?
+      do throws(V2Error) {
+        old = try find(path)
+      } catch {
+        if error.code != .keyNotFound || lifetime.isRefresh { throw error }
+      }
       if lifetime.isRefresh, let old { value = old.value }
       var event = try make(
         path, isDirectory: isDirectory, value: value, unique: false, replace: true, expiry: lifetime.expiry,
@@ -189,7 +193,7 @@ extension V2Store {
     let expiry = expiry.flatMap { $0 < V2Store.earliestExpiry ? nil : $0 }
     let directory = try openDirectory(V2Path.parent(path), next: next)
     var event = V2Event(action, key: path, modifiedIndex: next, createdIndex: next)
-    let name = V2Path.name(path)
+    let name = V2Name(V2Path.split(path).name)
     if let old = directory.children?[name] {
       guard replace else { throw failure(.nodeExists, path) }
       if old.isDirectory { throw failure(.notFile, path) }
@@ -210,13 +214,14 @@ extension V2Store {
   /// The directory at a path, writable. Missing ones are created.
   private func openDirectory(_ path: String, next: UInt64) throws(V2Error) -> V2Node {
     var node = writableRoot()
-    for name in V2Path.Names(path) {
+    for part in V2Path.parts(path) {
+      let name = V2Name(part)
       if let child = writableChild(name, of: node) {
         guard child.isDirectory else { throw failure(.notDirectory, child.path) }
         node = child
       } else {
-        let child = V2Node(path: V2Path.join(node.path, name.text), isDirectory: true, index: next)
-        node.children?.set(name, child)
+        let child = V2Node(path: V2Path.join(node.path, part), isDirectory: true, index: next)
+        node.children?[name] = child
         node = child
       }
     }

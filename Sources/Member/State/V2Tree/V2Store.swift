@@ -11,8 +11,8 @@ package final class V2Store {
   package internal(set) var stats = V2Stats()
   /// The wall clock in nanoseconds since 1970. The caller sets it. TTLs in replies are computed from it.
   package var unixNow: Int64 = 0
-  /// A directory with more nodes is printed in steps of this size.
-  package var listedNodes: Int = Limits.V2.stepNodes
+  /// A directory with more nodes is printed on a thread.
+  package var listedNodes: Int = Limits.V2.listedNodes
   /// Of the last deletion or expiry.
   package internal(set) var lastRemovedFiles: Int = 0
   /// Changes whenever users, roles or the state of authentication may have changed. Not replicated.
@@ -23,8 +23,11 @@ package final class V2Store {
   var watchers = Slab<V2Watcher>()
   /// The watchers of each path.
   var watchersByPath: [V2Name: V2WatcherList] = [:]
+  /// Number of watchers in these lists. `watchers` also holds those that only wait for their last event to be sent.
   package internal(set) var watcherCount = 0
-  var notices: V2Notices = V2Notices()
+  /// Notifications for watchers, oldest first. Those before `notificationsTaken` were returned.
+  var notifications: [V2Notification] = []
+  var notificationsTaken = 0
   let readOnly: Set<String>
 
   var expiries = BinaryHeap<V2Due>()
@@ -36,7 +39,7 @@ package final class V2Store {
   package init(namespaces: [String] = ["/0", "/1"]) {
     readOnly = Set(namespaces + ["/"])
     for path in namespaces {
-      root.adopt(V2Node(path: path, isDirectory: true, index: 0), as: V2Path.name(path))
+      root.adopt(V2Node(path: path, isDirectory: true, index: 0), as: V2Name(V2Path.split(path).name))
     }
   }
 
@@ -45,11 +48,11 @@ package final class V2Store {
 
   /// True if clients have left keys, users or roles. As etcd 3.5: membership/storev2.go, IsMetaStoreOnly.
   package var hasClientData: Bool {
-    (root.children ?? V2Children()).map(\.node).contains { node in
+    (root.children ?? [:]).values.contains { node in
       switch node.path {
       case "/0": false
       // The directories of users and roles stay when the last one is removed.
-      case "/2": node.children?.contains { $0.node.children?.isEmpty == false } ?? false
+      case "/2": node.children?.values.contains { $0.children?.isEmpty == false } ?? false
       default: node.children?.isEmpty == false
       }
     }
@@ -66,7 +69,7 @@ package final class V2Store {
     return event
   }
 
-  /// The same. Nil if it would list more than `nodeLimit` nodes, too many to encode at once.
+  /// The same. Nil if it would list more than `nodeLimit` nodes, too many to encode on the loop.
   package func get(_ path: String, recursive: Bool, nodeLimit: Int) throws(V2Error) -> V2Event? {
     let node: V2Node
     do {
@@ -75,50 +78,44 @@ package final class V2Store {
       stats.getsFail &+= 1
       throw error
     }
-    if nodeLimit < .max, node.hasMore(than: nodeLimit, recursive: recursive) { return nil }
-    stats.getsSuccess &+= 1
-    var event = V2Event(.get, key: path, modifiedIndex: node.modifiedIndex, createdIndex: node.createdIndex)
-    event.node = node.listing(key: path, recursive: recursive, now: unixNow)
-    event.etcdIndex = index
-    return event
+    if node.isDirectory, nodeLimit < .max, node.hasMore(than: nodeLimit, recursive: recursive) { return nil }
+    return read(node, key: path, recursive: recursive)()
   }
 
-  /// As `get`, for a reply that is printed later.
-  package func listing(_ path: String, recursive: Bool) throws(V2Error) -> V2Listing {
-    let node: V2Node = try find(path)
+  /// As `get`, but any thread may make the event, at any later time.
+  package func listing(_ path: String, recursive: Bool) throws(V2Error) -> @Sendable () -> V2Event {
     freeze()
+    return read(try find(path), key: path, recursive: recursive)
+  }
+
+  @inline(__always)
+  private func read(_ node: V2Node, key: String, recursive: Bool) -> @Sendable () -> V2Event {
     stats.getsSuccess &+= 1
-    return V2Listing(
-      query: V2Listing.Query(path: V2Name(path), isRecursive: recursive), index: index, node: node)
+    return { [index, unixNow] in
+      var event = V2Event(.get, key: key, modifiedIndex: node.modifiedIndex, createdIndex: node.createdIndex)
+      event.node = node.listing(key: key, recursive: recursive, now: unixNow)
+      event.etcdIndex = index
+      return event
+    }
   }
 
   /// The value of a file, for the member itself. Not counted as a client's read.
   package func value(at path: String) -> String? {
-    guard let node: V2Node = node(at: path), !node.isDirectory else { return nil }
+    guard let node: V2Node = try? find(path), !node.isDirectory else { return nil }
     return node.value
   }
 
   /// The names in a directory that are not hidden, sorted. Empty if there is no directory. Not counted either.
   package func names(at path: String) -> [String] {
-    (try? find(path))?.listedChildren.map(\.name.text) ?? []
-  }
-
-  /// As `find`, without the cost of an error.
-  func node(at path: String) -> V2Node? {
-    var node: V2Node = root
-    for name in V2Path.Names(path.cleanPath) {
-      guard let child: V2Node = node.children?[name] else { return nil }
-      node = child
-    }
-    return node
+    (try? find(path))?.sortedChildren.filter { !$0.isHidden }.map(\.name.text) ?? []
   }
 
   func find(_ path: String) throws(V2Error) -> V2Node {
     var node = root
-    for name in V2Path.Names(path.cleanPath) {
+    for name in V2Path.parts(path.cleanPath) {
       guard let children = node.children else { throw failure(.notDirectory, node.path) }
-      guard let child = children[name] else {
-        throw failure(.keyNotFound, V2Path.join(node.path, name.text))
+      guard let child = children[V2Name(name)] else {
+        throw failure(.keyNotFound, V2Path.join(node.path, name))
       }
       node = child
     }

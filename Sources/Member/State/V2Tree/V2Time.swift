@@ -9,7 +9,6 @@ package enum V2Time {
   package static func text(_ nanoseconds: Int64) -> String {
     let time = CivilTime(nanoseconds: nanoseconds)
     var out = Bytes()
-    out.reserveCapacity(32)
     time.append(to: &out, decimals: 0)
     appendFraction(time.nanosecond, to: &out)
     out.append(UInt8(ascii: "Z"))

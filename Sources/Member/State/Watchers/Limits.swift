@@ -6,14 +6,14 @@ extension Limits.DiskReads {
 }
 
 extension Limits.Watch {
-  /// Watchers that get a change at once. The others fall behind, and get it from history.
+  /// Watchers that get a change at once. The others fall behind, and so many get events from history in one step.
   package static var watchersPerChange: Int { 1_000 }
-  /// Watchers that one step of deferred work serves, notifies or removes.
-  static var watchersPerStep: Int { 256 }
-  /// Bytes of events that may wait in the hub's output. Further watchers fall behind.
-  static var outputBytes: Int { 8 * 1024 * 1024 }
+  /// Bytes of events that watchers get in one turn as they happen: some ten milliseconds. Further watchers fall behind.
+  static var bytesPerTurn: Int { 16 * 1024 * 1024 }
   /// The fixed cost of sending one event, counted in bytes.
-  package static var eventOverheadBytes: Int { 2_048 }
+  package static var eventOverheadBytes: Int { 512 }
+  /// Watchers of a stream that get their periodic progress in one step.
+  static var progressPerTick: Int { 16_384 }
   /// Changes of a revision times their watchers. Beyond it, all of them read the revision from history.
   static var matchesPerRevision: Int { 16_384 }
   /// Watchers that share one scan of the history. They leave it in one step, of a few milliseconds.
@@ -24,8 +24,8 @@ extension Limits.Watch {
   /// Events that one step finds in history, and bytes that it finds or gives to watchers.
   static var sliceEvents: Int { 4_096 }
   static var sliceBytes: Int { 1024 * 1024 }
-  /// Lagging watchers of one key or range that are examined before a write, or before a scan that all of them may be unable to receive.
-  static var examinedWatchers: Int { 16 }
+  /// Watchers of closed streams removed at once: two tenths of a millisecond.
+  static var removalsPerCall: Int { 512 }
   /// Watchers checked to find the slowest one: a tenth of a millisecond.
   static var sampledWatchers: Int { 65_536 }
   /// Largest response. One transaction may change very many keys, and a watcher may want the pairs before it. A

@@ -40,8 +40,6 @@ final class WatchBatch {
     index = WatchIndex(seed: seed)
   }
 
-  var isScanning: Bool { stage == .scanning || stage == .finishingRevision }
-
   /// The cohort of a watcher, which is new if no other has the same keys and options.
   func cohort(like entry: Int32, of other: borrowing WatchIndex, options: WatchOptions) -> Int {
     let known: Int32? = index.firstWatcher(like: entry, of: other) { cohorts[Int($0)].options == options }

@@ -14,14 +14,14 @@ package struct WatchMessage: Sendable, Equatable {
 ///
 /// Create one for each delivery, get its `messages`, then encode each into memory of its `size`.
 package struct WatchEncoding {
-  private var delivery: WatchDelivery
+  private let delivery: WatchDelivery
   private let changes: [Change]
   private let picks: [Int32]
-  private var header: ResponseHeader
+  private let header: ResponseHeader
   private let largestBytes: Int
   /// The picked changes with the records before them. Empty if those are not wanted.
   private var paired: [WatchEvent] = []
-  /// The events, if they are from history or shared by several watchers. They have their previous pairs already.
+  /// The events of a delivery from history. They have their previous pairs already.
   private var history: ArraySlice<UInt8>?
   /// Set if the response cannot be sent as the watcher wants it. Then there are no messages.
   package private(set) var fault: Fault?
@@ -49,23 +49,6 @@ package struct WatchEncoding {
     if delivery.kind == .tooLarge { fault = .tooLarge }
     if delivery.options.contains(.previousPair) { gather(previous) }
     if fault == nil, delivery.picks.count > 1, wholeSize > largestBytes { fault = .tooLarge }
-  }
-
-  /// Makes this the encoding of another delivery of the same output, and returns true, if that has the same events. They are then
-  /// encoded once, and their previous pairs read once, for all such deliveries.
-  package mutating func reuse(for other: WatchDelivery) -> Bool {
-    guard fault == nil, delivery.kind == .events, other.kind == .events, other.picks == delivery.picks,
-      other.options.contains(.previousPair) == delivery.options.contains(.previousPair)
-    else { return false }
-    if history == nil {
-      let events: Bytes = Bytes(encoding: wholeSize - baseSize) { writer in
-        for pick in delivery.picks { event(at: pick).encode(to: &writer) }
-      }
-      history = events[...]
-    }
-    delivery = other
-    header.revision = other.revision
-    return true
   }
 
   private mutating func gather(_ previous: (Change) -> Bytes?) {

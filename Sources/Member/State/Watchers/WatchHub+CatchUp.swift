@@ -1,20 +1,15 @@
 import EtcdBase
 
 extension WatchHub {
-  /// True while a watcher is behind and can receive events, is owed its progress, or belongs to a closed stream.
-  package var hasCatchingUp: Bool { batch != nil || queue.first >= 0 || progress.hasWork || !closing.isEmpty }
+  /// True while a watcher is behind and can receive events, or watchers of closed streams remain. Then call `catchUp`
+  /// again soon.
+  package var hasCatchingUp: Bool { batch != nil || queue.first >= 0 || !settled.isEmpty || !closing.isEmpty }
 
-  /// True if `catchUp` has work that waits neither for the disk nor for a large deletion.
-  package func canCatchUp(from history: some ChangeHistory) -> Bool {
-    guard let batch, batch.memberCount > 0, batch.isScanning else { return hasCatchingUp }
-    return canScan(history, for: batch) || progress.hasWork || !closing.isEmpty
-  }
-
-  /// Does one step of that work, within the bounds of `slice`. All watchers that are behind share one scan of the history.
+  /// Does one step for watchers that are behind, within the bounds of `slice`. All of them share one scan of the history.
   ///
   /// Every revision must have been passed to `publish` before. As etcd 3.4: syncWatchers.
   package func catchUp(from history: some ChangeHistory, into output: inout WatchOutput) {
-    removeClosingWatchers(atMost: slice.watchers)
+    if !closing.isEmpty { removeClosingWatchers() }
     // Gathering cancels the members that the compaction has overtaken.
     if let batch, batch.start < compactedRevision, !(disk.pins > 0 && history.hasRows(from: batch.start)) {
       dissolveBatch(enqueue)
@@ -27,7 +22,6 @@ extension WatchHub {
     if let batch, batch.memberCount == 0, batch.stage != .gathering { self.batch = nil }
     if batch == nil, queue.first < 0 { disk.hasDelayedHistory = false }
     settleProgress(into: &output)
-    reportProgress(into: &output)
   }
 
   /// The store has removed everything below `revision`. Watchers that still need it are cancelled when they are next
@@ -133,6 +127,5 @@ extension WatchHub {
   func becomeSynced(_ watcher: Int32) {
     countCaughtUp(watcher)
     watchers[Int(watcher)].state = .synced
-    index.setSuspended(watchers[Int(watcher)].entry, false)
   }
 }

@@ -27,7 +27,8 @@ extension WatchHub {
   package func needsPrevious(of key: ByteSpan, isDelete: Bool, work: inout Int) -> Bool {
     guard hasPreviousReaders, work <= slice.matches else { return false }
     hits.removeAll(keepingCapacity: true)
-    work += index.match(key, suspended: Limits.Watch.examinedWatchers, into: &hits)
+    index.match(key, into: &hits)
+    work += hits.count
     return hits.contains {
       let it: Watcher = watchers[Int($0)]
       return readsPrevious(it.options) && !it.options.excludes(isDelete: isDelete)

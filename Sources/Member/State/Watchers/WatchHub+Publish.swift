@@ -11,22 +11,24 @@ extension WatchHub {
     revision = main
     if counters.watchers == 0 { return }
     let base = Int32(output.changes.count)
-    var work: Int = 0
+    var hitCount: Int = 0
     for (offset, change) in changes.enumerated() {
-      work += findSynced(change)
-      if work > slice.matches { return leaveToHistory(changes) }
+      if hitCount > slice.matches { return leaveToHistory(changes) }
+      hits.removeAll(keepingCapacity: true)
+      change.key.withSpan { index.match($0, into: &hits) }
+      hitCount += hits.count
       for watcher in hits where isDue(watcher, change) {
         matches.append(Match(watcher: watcher, change: base + Int32(offset)))
       }
     }
     func cost() -> Int { matches.reduce(0) { $0 + changes[Int($1.change - base)].cost } }
-    let left: Int = slice.outputBytes - output.cost
+    let left: Int = slice.bytesPerTurn - output.cost
     let (total, counted): (Int, Int) = (cost(), matches.count)
     if total > left {
       let affordable: Int = left / changes.reduce(0) { $0 + $1.cost }
       keepMatches(ofWatchers: max(affordable, output.isEmpty ? 1 : 0))
     }
-    if matches.count > slice.promptWatchers { keepMatches(ofWatchers: slice.promptWatchers) }
+    if matches.count > slice.watchers { keepMatches(ofWatchers: slice.watchers) }
     if matches.isEmpty { return }
     output.cost += matches.count == counted ? total : cost()
     output.changes.append(contentsOf: changes)
@@ -39,25 +41,9 @@ extension WatchHub {
   /// The next revision changes keys in `span` that `publish` will not get. Their watchers fall behind, and read it from history.
   package func leaveToHistory(_ span: ClosedRange<Key>) { fallBehind(watchersOf: span, at: revision + 1) }
 
-  /// Leaves the synced watchers of the change's key in `hits`, and returns the work.
-  private func findSynced(_ change: Change) -> Int {
-    hits.removeAll(keepingCapacity: true)
-    return change.key.withSpan { index.match($0, into: &hits) }
-  }
-
-  /// Changes times watchers are too many for one step. A watcher that has fallen behind is not found again, but its range is. If those are
-  /// many too, one pass over all watchers costs less.
+  /// Changes times watchers are too many for one step.
   private func leaveToHistory(_ changes: [Change]) {
     matches.removeAll(keepingCapacity: true)
-    var ranges: Int = 0
-    for change in changes where ranges <= slice.matches {
-      ranges += findSynced(change) - hits.count
-      for watcher in hits where watchers[Int(watcher)].nextRevision <= revision {
-        fallBehind(watcher, at: revision)
-      }
-      ranges += hits.count { watchers[Int($0)].state == .synced }
-    }
-    guard ranges > slice.matches else { return }
     let keys: [Key] = changes.map { Key($0.key) }
     if let first: Key = keys.min(), let last: Key = keys.max() {
       fallBehind(watchersOf: first...last, at: revision)
@@ -97,7 +83,7 @@ extension WatchHub {
   /// True if a synced watcher gets the change now. A watcher of a paused stream falls behind instead.
   private func isDue(_ watcher: Int32, _ change: Change) -> Bool {
     let it = watchers[Int(watcher)]
-    guard change.revision.main >= it.nextRevision else { return false }
+    guard it.state == .synced, change.revision.main >= it.nextRevision else { return false }
     guard !it.options.excludes(isDelete: change.isDelete) else { return false }
     guard streams[Int(it.stream)].isPaused else { return true }
     fallBehind(watcher, at: change.revision.main)
@@ -132,13 +118,6 @@ extension WatchHub {
       output.deliveries[place].picks = picks.lowerBound..<picks.upperBound + 1
     }
     for match in matches { watchers[Int(match.watcher)].mark = -1 }
-    // The watchers of one range are neighbors. With the same picks, they share the encoded events.
-    for place in (firstDelivery..<output.deliveries.count).dropFirst() {
-      let former: Range<Int> = output.deliveries[place - 1].picks
-      if output.picks[former] == output.picks[output.deliveries[place].picks] {
-        output.deliveries[place].picks = former
-      }
-    }
     finishMatches()
   }
 

@@ -4,10 +4,7 @@ import EtcdBase
 
 extension WatchHub {
   func serve(_ batch: WatchBatch, from history: some ChangeHistory, into output: inout WatchOutput) {
-    if batch.isScanning {
-      if cannotReceive(batch) { return dissolveBatch(park) }
-      scan(history, for: batch)
-    }
+    if batch.stage == .scanning || batch.stage == .finishingRevision { scan(history, for: batch) }
     guard batch.stage == .delivering, deliver(batch, into: &output) else { return }
     (batch.stage, batch.start) = (.scanning, batch.position.main)
     if batch.start > revision {
@@ -21,30 +18,9 @@ extension WatchHub {
 
   // MARK: Scanning
 
-  /// True if the streams of all members are paused, so that the next slice would be scanned in vain. A large batch is not examined.
-  private func cannotReceive(_ batch: WatchBatch) -> Bool {
-    guard max(batch.memberCount, batch.cohorts.count) <= Limits.Watch.examinedWatchers else { return false }
-    for cohort in batch.cohorts.indices {
-      var watcher: Int32 = batch.cohorts[cohort].members.first
-      while watcher >= 0 {
-        guard streams[Int(watchers[Int(watcher)].stream)].isPaused else { return false }
-        watcher = watchers[Int(watcher)].next
-      }
-    }
-    return true
-  }
-
-  func canScan(_ history: some ChangeHistory, for batch: WatchBatch) -> Bool {
-    batch.position.main <= lastRevision(in: history) && !history.isHistoryWaitingForDisk
-  }
-
-  private func lastRevision(in history: some ChangeHistory) -> Int64 {
-    min(revision, history.completeRevision)
-  }
-
   private func scan(_ history: some ChangeHistory, for batch: WatchBatch) {
-    guard canScan(history, for: batch) else { return }
-    let end: Int64 = lastRevision(in: history)
+    let end: Int64 = min(revision, history.completeRevision)
+    guard batch.position.main <= end, !history.isHistoryWaitingForDisk else { return }
     let from: Revision = batch.position
     let endsWithRevision: Bool = batch.stage == .finishingRevision
     let begun = batch.interrupted.take() ?? (0, 0, from.main, batch.heldBytes + Limits.Watch.sliceBytes)

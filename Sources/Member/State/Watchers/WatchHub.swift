@@ -30,9 +30,6 @@ package final class WatchHub {
     // Links of the list that its state names (queue, cohort or parked). `next` also links free slots.
     var previous: Int32 = -1
     var next: Int32 = -1
-    // Links of its stream's list, in order of creation.
-    var older: Int32 = -1
-    var newer: Int32 = -1
     /// Its cohort while it is batched, or the index of its delivery while one call groups matches. Otherwise -1.
     var mark: Int32 = -1
     var state: State = .synced
@@ -50,8 +47,6 @@ package final class WatchHub {
 
   struct Stream {
     var watchers: [Int64: Int32] = [:]
-    /// A closed stream's watchers are removed in this order, in which their slots are mostly neighbors in memory.
-    var newest: Int32 = -1
     var nextID: Int64 = 0
     var isPaused = false
     /// A progress request waits until all watchers are synced.
@@ -59,11 +54,17 @@ package final class WatchHub {
     var behind = 0
     var progressWatchers = 0
     var progressDue: Instant
-    /// It waits in `ProgressState.due`.
-    var isProgressQueued: Bool = false
+    /// Counts the times that progress was due.
+    var progressRound: Int = 0
     /// The highest revision that one of the stream's watchers was to start at.
     var latestStart: Int64 = 0
     var parked = List()
+  }
+
+  /// A stream that is closing, and its remaining watchers.
+  struct Closing {
+    let stream: Int
+    var rest: Dictionary<Int64, Int32>.Values.Iterator
   }
 
   /// A watcher that matches a change of the output.
@@ -77,11 +78,12 @@ package final class WatchHub {
     package var rows: Int = Limits.Watch.sliceRows
     var events: Int = Limits.Watch.sliceEvents
     var batchSize: Int = Limits.Watch.watchersPerScan
-    package var watchers: Int = Limits.Watch.watchersPerStep
-    var promptWatchers: Int = Limits.Watch.watchersPerChange
+    package var watchers: Int = Limits.Watch.watchersPerChange
     package var matches: Int = Limits.Watch.matchesPerRevision
-    var outputBytes: Int = Limits.Watch.outputBytes
+    var bytesPerTurn: Int = Limits.Watch.bytesPerTurn
+    var progress: Int = Limits.Watch.progressPerTick
     package var responseBytes: Int = Limits.Watch.responseBytes
+    var removals: Int = Limits.Watch.removalsPerCall
   }
 
   var streams = Slab<Stream>()
@@ -89,15 +91,18 @@ package final class WatchHub {
   private var freeWatcher: Int32 = -1
   var index: WatchIndex
   var queue = List()
-  /// Closed streams that still have watchers. They cannot pile up, because each new watcher removes two of those.
-  var closing: [Int] = []
+  /// There are at most as many as streams.
+  var closing: [Closing] = []
   var batch: WatchBatch?
   var matches: [Match] = []
   var hits: [Int32] = []
   var disk: DiskState = DiskState()
-  var progress: ProgressState
+  /// Streams whose last watcher caught up while a progress reply is due.
+  var settled: [Int] = []
   var random: SeededRandom
   package var slice: SliceLimits = SliceLimits()
+  let progressInterval: TimeSpan
+  var earliestProgress = Instant(nanoseconds: .max)
   package internal(set) var counters = WatchCounters()
   /// Responses for watchers. The owner of the hub encodes and empties it.
   package var output = WatchOutput()
@@ -114,7 +119,7 @@ package final class WatchHub {
   ) {
     self.revision = revision
     self.compactedRevision = compactedRevision
-    progress = ProgressState(interval: progressInterval)
+    self.progressInterval = progressInterval
     random = SeededRandom(seed: seed)
     index = WatchIndex(seed: random.next())
   }
@@ -126,27 +131,28 @@ package final class WatchHub {
     return StreamID(streams.insert(Stream(progressDue: nextProgress(after: now))))
   }
 
-  /// Closes the stream. Its watchers get nothing more. `catchUp` removes them, since one connection may close thousands of streams, and
-  /// the stream's number is not reused before that.
+  /// Closes the stream. Its watchers get nothing more. Very many of them are removed over several calls of `catchUp`,
+  /// and the stream's number is not reused before that.
   package func closeStream(_ stream: StreamID) {
     counters.streams -= 1
-    if streams[stream.index].newest < 0 {
-      streams.remove(at: stream.index)
-      return
-    }
     // The stream stays paused while its watchers are removed, so that nothing is delivered.
     streams[stream.index].isPaused = true
     streams[stream.index].owesProgress = false
-    closing.append(stream.index)
+    closing.append(Closing(stream: stream.index, rest: streams[stream.index].watchers.values.makeIterator()))
     streams[stream.index].watchers = [:]
+    removeClosingWatchers()
   }
 
   /// Removes some watchers of streams that are closing.
-  func removeClosingWatchers(atMost count: Int) {
-    for _ in 0..<count {
-      guard let stream: Int = closing.last else { return }
-      if streams[stream].newest >= 0 { remove(streams[stream].newest) }
-      if streams[stream].newest < 0 { streams.remove(at: closing.removeLast()) }
+  func removeClosingWatchers() {
+    var left = slice.removals
+    while let last = closing.indices.last {
+      while let watcher = closing[last].rest.next() {
+        remove(watcher)
+        left -= 1
+        if left == 0 { return }
+      }
+      streams.remove(at: closing.removeLast().stream)
     }
   }
 
@@ -203,22 +209,19 @@ package final class WatchHub {
     if case .before(let end) = extent, compareBytes(key, end) >= 0 { throw .emptyRange }
     guard startRevision >= 0 else { throw .negativeStart }
     let id = try chooseID(on: stream, requested: requestedID)
-    removeClosingWatchers(atMost: 2)
     let watcher = newSlot()
-    let older: Int32 = exchange(&streams[stream.index].newest, with: watcher)
     let isBehind = startRevision != 0 && startRevision <= revision
     watchers[Int(watcher)] = Watcher(
       watchID: id, nextRevision: startRevision == 0 ? revision + 1 : startRevision,
       stream: Int32(stream.index), entry: index.insert(watcher: watcher, key: key, extent: extent),
-      older: older, options: options)
-    if older >= 0 { watchers[Int(older)].newer = watcher }
+      options: options)
     streams[stream.index].watchers[id] = watcher
     streams[stream.index].latestStart = max(streams[stream.index].latestStart, startRevision)
     counters.watchers += 1
     if readsPrevious(options) { disk.previousReaders += 1 }
     if options.contains(.progressNotify) {
       streams[stream.index].progressWatchers += 1
-      progress.earliest = min(progress.earliest, streams[stream.index].progressDue)
+      earliestProgress = min(earliestProgress, streams[stream.index].progressDue)
     }
     if isBehind { fallBehind(watcher, at: startRevision) }
     return id
@@ -256,13 +259,7 @@ package final class WatchHub {
     let old = watchers[Int(watcher)]
     leaveList(watcher)
     if old.state != .synced { countCaughtUp(watcher) }
-    if old.older >= 0 { watchers[Int(old.older)].newer = old.newer }
-    if old.newer >= 0 {
-      watchers[Int(old.newer)].older = old.older
-    } else {
-      streams[Int(old.stream)].newest = old.older
-    }
-    if !streams[Int(old.stream)].watchers.isEmpty { streams[Int(old.stream)].watchers[old.watchID] = nil }
+    streams[Int(old.stream)].watchers[old.watchID] = nil
     if old.options.contains(.progressNotify) { streams[Int(old.stream)].progressWatchers -= 1 }
     if readsPrevious(old.options) { disk.previousReaders -= 1 }
     index.remove(entry: old.entry)
@@ -281,7 +278,6 @@ package final class WatchHub {
     watchers[Int(watcher)].nextRevision = max(revision, watchers[Int(watcher)].nextRevision)
     streams[stream].behind += 1
     counters.slowWatchers += 1
-    index.setSuspended(watchers[Int(watcher)].entry, true)
     if streams[stream].isPaused { park(watcher) } else { enqueue(watcher) }
   }
 
@@ -291,7 +287,7 @@ package final class WatchHub {
     streams[stream].behind -= 1
     counters.slowWatchers -= 1
     unpinHistory(watcher)
-    if streams[stream].behind == 0, streams[stream].owesProgress { progress.settled.append(stream) }
+    if streams[stream].behind == 0, streams[stream].owesProgress { settled.append(stream) }
   }
 
   func enqueue(_ watcher: Int32) {

@@ -11,14 +11,12 @@ struct WatchIndex: ~Copyable {
     /// Length of the range end, or one of the two constants below.
     var endLength: UInt32
     var hash: UInt32
-    /// First entry of the group that is not suspended. Also the link of the free list.
+    /// First entry of the group. Also the link of the free list.
     var head: Int32
-    var suspendedHead: Int32 = -1
     // Tree links; unused by groups of single keys.
     var left: Int32
     var right: Int32
-    var parent: Int32 = -1
-    /// The group with the greatest end in this subtree. Among equal ends, the one with the highest number.
+    /// The group with the greatest end in this subtree.
     var furthest: Int32
     var priority: UInt32
   }
@@ -104,56 +102,40 @@ struct WatchIndex: ~Copyable {
   }
 
   mutating func remove(entry: Int32) {
-    let group: Int32 = entries[Int(entry)].group
-    unlink(entry)
+    let old = entries[Int(entry)]
+    if old.previous != Self.none {
+      entries[Int(old.previous)].next = old.next
+    } else {
+      groups[Int(old.group)].head = old.next
+    }
+    if old.next != Self.none { entries[Int(old.next)].previous = old.previous }
     entries[Int(entry)].next = freeEntry
     freeEntry = entry
-    if groups[Int(group)].head == Self.none, groups[Int(group)].suspendedHead == Self.none { dropGroup(group) }
-  }
-
-  /// `match` skips suspended entries, so that a crowd of lagging watchers adds nothing to the cost of a write.
-  mutating func setSuspended(_ entry: Int32, _ isSuspended: Bool) {
-    unlink(entry)
-    link(entry, isSuspended: isSuspended)
+    if groups[Int(old.group)].head == Self.none { dropGroup(old.group) }
   }
 
   /// Appends the watchers of `key`, each once, in no particular order.
-  ///
-  /// - Parameter suspended: how many suspended watchers of each key or range are appended too.
-  /// - Returns: the work: one for each watcher that is not suspended, and for each key or range that has no such watcher.
-  @discardableResult
-  mutating func match(_ key: ByteSpan, suspended: Int = 0, into watchers: inout [Int32]) -> Int {
-    if liveGroups == 0 { return 0 }
+  mutating func match(_ key: ByteSpan, into watchers: inout [Int32]) {
+    if liveGroups == 0 { return }
     let end: ByteSpan = ByteSpan()
     let place = findPlace(hash: groupHash(key: key, end: end), key: key, end: end, endLength: Self.single)
-    var work: Int = 0
-    if table[place] != Self.none { work += appendEntries(of: table[place], suspended, into: &watchers) }
-    if root != Self.none { work += stab(key, suspended, into: &watchers) }
-    return work
+    if table[place] != Self.none { appendEntries(of: table[place], into: &watchers) }
+    if root != Self.none { stab(key, into: &watchers) }
   }
 
-  private func appendEntries(of group: Int32, _ suspended: Int, into watchers: inout [Int32]) -> Int {
-    let before: Int = watchers.count
-    appendEntries(from: groups[Int(group)].head, atMost: .max, into: &watchers)
-    let work: Int = max(1, watchers.count - before)
-    appendEntries(from: groups[Int(group)].suspendedHead, atMost: suspended, into: &watchers)
-    return work
-  }
-
-  private func appendEntries(from first: Int32, atMost count: Int, into watchers: inout [Int32]) {
-    var entry: Int32 = first
-    var left: Int = count
-    while entry != Self.none, left > 0 {
+  private func appendEntries(of group: Int32, into watchers: inout [Int32]) {
+    var entry = groups[Int(group)].head
+    while entry != Self.none {
       watchers.append(entries[Int(entry)].watcher)
       entry = entries[Int(entry)].next
-      left -= 1
     }
   }
 
   // MARK: Entries and groups
 
   private mutating func addEntry(_ watcher: Int32, to group: Int32) -> Int32 {
-    let entry = Entry(watcher: watcher, group: group, previous: Self.none, next: Self.none)
+    let next = groups[Int(group)].head
+    let entry = Entry(watcher: watcher, group: group, previous: Self.none, next: next)
     let place: Int32
     if freeEntry != Self.none {
       place = freeEntry
@@ -163,30 +145,9 @@ struct WatchIndex: ~Copyable {
       place = Int32(entries.count)
       entries.append(entry)
     }
-    link(place, isSuspended: false)
+    if next != Self.none { entries[Int(next)].previous = place }
+    groups[Int(group)].head = place
     return place
-  }
-
-  private mutating func link(_ entry: Int32, isSuspended: Bool) {
-    let group: Int = Int(entries[Int(entry)].group)
-    let next: Int32 =
-      isSuspended
-      ? exchange(&groups[group].suspendedHead, with: entry) : exchange(&groups[group].head, with: entry)
-    entries[Int(entry)].previous = Self.none
-    entries[Int(entry)].next = next
-    if next != Self.none { entries[Int(next)].previous = entry }
-  }
-
-  private mutating func unlink(_ entry: Int32) {
-    let old: Entry = entries[Int(entry)]
-    if old.previous != Self.none {
-      entries[Int(old.previous)].next = old.next
-    } else if groups[Int(old.group)].head == entry {
-      groups[Int(old.group)].head = old.next
-    } else {
-      groups[Int(old.group)].suspendedHead = old.next
-    }
-    if old.next != Self.none { entries[Int(old.next)].previous = old.previous }
   }
 
   private mutating func groupFor(
@@ -199,7 +160,7 @@ struct WatchIndex: ~Copyable {
     table[place] = group
     liveGroups += 1
     if liveGroups * 4 > table.count * 3 { growTable() }
-    if endLength != Self.single { insertNode(group) }
+    if endLength != Self.single { root = insertNode(group, below: root) }
     return group
   }
 
@@ -226,7 +187,7 @@ struct WatchIndex: ~Copyable {
   }
 
   private mutating func dropGroup(_ group: Int32) {
-    if groups[Int(group)].endLength != Self.single { eraseNode(group) }
+    if groups[Int(group)].endLength != Self.single { root = eraseNode(group, below: root) }
     removeFromTable(group)
     texts[Int(group)] = []
     groups[Int(group)].head = freeGroup
@@ -310,8 +271,7 @@ struct WatchIndex: ~Copyable {
 
   // MARK: The interval tree: a treap ordered by key, then end; each node knows the furthest end below it
 
-  private mutating func stab(_ key: ByteSpan, _ suspended: Int, into watchers: inout [Int32]) -> Int {
-    var work: Int = 0
+  private mutating func stab(_ key: ByteSpan, into watchers: inout [Int32]) {
     stack.removeAll(keepingCapacity: true)
     stack.append(root)
     while let node = stack.popLast() {
@@ -319,10 +279,9 @@ struct WatchIndex: ~Copyable {
       if !ends(group.furthest, after: key) { continue }
       if group.left != Self.none { stack.append(group.left) }
       if compare(keyOf: node, key) > 0 { continue }
-      if ends(node, after: key) { work += appendEntries(of: node, suspended, into: &watchers) }
+      if ends(node, after: key) { appendEntries(of: node, into: &watchers) }
       if group.right != Self.none { stack.append(group.right) }
     }
-    return work
   }
 
   private func ends(_ node: Int32, after key: ByteSpan) -> Bool {
@@ -344,61 +303,33 @@ struct WatchIndex: ~Copyable {
     return order != 0 ? order < 0 : compareEnds(a, b) < 0
   }
 
-  /// Makes the node the parent of its children, and finds its furthest end.
   private mutating func refresh(_ node: Int32) {
     let left = groups[Int(node)].left
     let right = groups[Int(node)].right
     var furthest = node
-    if left != Self.none {
-      groups[Int(left)].parent = node
-      furthest = later(furthest, groups[Int(left)].furthest)
-    }
-    if right != Self.none {
-      groups[Int(right)].parent = node
-      furthest = later(furthest, groups[Int(right)].furthest)
-    }
+    if left != Self.none { furthest = later(furthest, groups[Int(left)].furthest) }
+    if right != Self.none { furthest = later(furthest, groups[Int(right)].furthest) }
     groups[Int(node)].furthest = furthest
   }
 
-  /// The order is total, so the nodes whose furthest is a given one form an unbroken path upwards from it.
-  private func later(_ a: Int32, _ b: Int32) -> Int32 {
-    let order: Int = compareEnds(b, a)
-    return order == 0 ? max(a, b) : order > 0 ? b : a
-  }
+  private func later(_ a: Int32, _ b: Int32) -> Int32 { compareEnds(b, a) > 0 ? b : a }
 
-  private mutating func insertNode(_ node: Int32) {
-    var parent: Int32 = Self.none
-    var top: Int32 = root
-    var isLeft: Bool = false
-    while top != Self.none, groups[Int(top)].priority >= groups[Int(node)].priority {
-      parent = top
-      isLeft = precedes(node, top)
-      top = isLeft ? groups[Int(top)].left : groups[Int(top)].right
+  private mutating func insertNode(_ node: Int32, below top: Int32) -> Int32 {
+    if top == Self.none { return node }
+    if groups[Int(node)].priority > groups[Int(top)].priority {
+      let (left, right) = split(top, at: node)
+      groups[Int(node)].left = left
+      groups[Int(node)].right = right
+      refresh(node)
+      return node
     }
-    let (left, right) = split(top, at: node)
-    groups[Int(node)].left = left
-    groups[Int(node)].right = right
-    refresh(node)
-    attach(node, to: parent, isLeft: isLeft)
-    var overtaken: Int32 = Self.none
-    while parent != Self.none {
-      let furthest: Int32 = groups[Int(parent)].furthest
-      guard furthest == overtaken || later(furthest, node) == node else { return }
-      overtaken = furthest
-      groups[Int(parent)].furthest = node
-      parent = groups[Int(parent)].parent
-    }
-  }
-
-  private mutating func attach(_ node: Int32, to parent: Int32, isLeft: Bool) {
-    if node != Self.none { groups[Int(node)].parent = parent }
-    if parent == Self.none {
-      root = node
-    } else if isLeft {
-      groups[Int(parent)].left = node
+    if precedes(node, top) {
+      groups[Int(top)].left = insertNode(node, below: groups[Int(top)].left)
     } else {
-      groups[Int(parent)].right = node
+      groups[Int(top)].right = insertNode(node, below: groups[Int(top)].right)
     }
+    refresh(top)
+    return top
   }
 
   private mutating func split(_ top: Int32, at node: Int32) -> (Int32, Int32) {
@@ -415,16 +346,16 @@ struct WatchIndex: ~Copyable {
     return (left, top)
   }
 
-  /// Needs no search, and on average a constant number of comparisons.
-  private mutating func eraseNode(_ node: Int32) {
-    let old: Group = groups[Int(node)]
-    var parent: Int32 = old.parent
-    attach(
-      merge(old.left, old.right), to: parent, isLeft: parent != Self.none && groups[Int(parent)].left == node)
-    while parent != Self.none, groups[Int(parent)].furthest == node {
-      refresh(parent)
-      parent = groups[Int(parent)].parent
+  private mutating func eraseNode(_ node: Int32, below top: Int32) -> Int32 {
+    invariant(top != Self.none, "a watched range is in its tree")
+    if top == node { return merge(groups[Int(top)].left, groups[Int(top)].right) }
+    if precedes(node, top) {
+      groups[Int(top)].left = eraseNode(node, below: groups[Int(top)].left)
+    } else {
+      groups[Int(top)].right = eraseNode(node, below: groups[Int(top)].right)
     }
+    refresh(top)
+    return top
   }
 
   private mutating func merge(_ a: Int32, _ b: Int32) -> Int32 {

@@ -5,8 +5,8 @@ extension Limits {
   package enum Snapshot {
     /// Image bytes in one message of a snapshot stream. As etcd 3.4: v3rpc/maintenance.go.
     package static var chunkBytes: Int { 32 * 1024 }
-    /// Image bytes written to a file at once. They should still be in the processor's cache then.
-    static var fileChunkBytes: Int { 256 * 1024 }
+    /// Image bytes written to a file at once.
+    static var fileChunkBytes: Int { 1024 * 1024 }
     /// The v2 tree is split into pairs of this size, since a pair is read and sent whole.
     static var v2PartBytes: Int { 64 * 1024 }
     /// Before a bbolt image is sent, it is counted: pairs between two checks whether it is still wanted.

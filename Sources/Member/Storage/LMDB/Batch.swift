@@ -67,9 +67,8 @@ final class Batch: @unchecked Sendable {
   }
 
   func change(_ bucket: Bucket, _ key: Bytes, _ change: Change) {
-    let replaced: Change? = changes[Int(bucket.rawValue)].updateValue(change, forKey: Key(key))
+    changes[Int(bucket.rawValue)][Key(key)] = change
     operations += 1
-    if case .put(let value)? = replaced { estimatedBytes -= key.count + value.count + Self.rowOverhead }
     if case .put(let value) = change { estimatedBytes += key.count + value.count + Self.rowOverhead }
   }
 

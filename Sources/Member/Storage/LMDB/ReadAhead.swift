@@ -53,7 +53,6 @@ struct ReadAhead {
 
   @inline(__always)
   mutating func didVisit(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
-    prefetchNextPage(beside: value)
     waste.didUse(value, readsValues: readsValues)
     scanned.add(value)
     visitedBytes &+= TreeScout.weight(keyBytes: key.count, valueBytes: value.count, readsValues: readsValues)
@@ -101,18 +100,6 @@ struct ReadAhead {
     if usage != former { warmBatches = 0 }
     return (usage.blocks - former.blocks, usage.faults - former.faults)
   }
-}
-
-/// Leaves that were written together are neighbours in the file, but a processor does not read ahead across pages. So each row
-/// loads its part of the next page. Larger values have pages of their own, and may not be read at all.
-@inline(__always)
-func prefetchNextPage(beside record: UnsafeRawBufferPointer) {
-  let page: Int = 4096
-  guard record.count < page / 2, let next: UnsafeRawPointer = record.baseAddress?.advanced(by: page) else {
-    return
-  }
-  clmdb_prefetch(next - Int(bitPattern: next) % page, 1)
-  clmdb_prefetch(next, record.count)
 }
 
 /// Estimates how much the kernel has read for a scan beyond the pages that the scan has used.

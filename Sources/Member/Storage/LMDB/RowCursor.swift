@@ -1,3 +1,4 @@
+import CEtcdLMDB
 import EtcdBackend
 import EtcdBase
 import EtcdChecksums
@@ -56,9 +57,7 @@ struct RowCursor {
   mutating func row(at revision: Revision, prefetches: Bool = true) -> Row? {
     if let (element, leaf) = expectedElement(of: revision) {
       expected &+= 1
-      let found: Row? = row(of: element, in: leaf)
-      if prefetches, let found { prefetchNextPage(beside: found.record) }
-      return found
+      return row(of: element, in: leaf).map { prefetches ? prefetchingNextPage($0) : $0 }
     }
     guard let (element, leaf) = search(revision, mayRead: { _ in true }) else { return nil }
     expected &+= 1
@@ -172,5 +171,19 @@ struct RowCursor {
       return nil
     }
     return (UnsafeRawBufferPointer(start: value, count: length), keyBytes == RevisionKey.tombstoneLength)
+  }
+
+  /// Leaves that were written together are neighbours in the file, but a processor does not read ahead across pages. So each row
+  /// loads its part of the next page. Larger values have pages of their own, and may not be read at all.
+  @inline(__always)
+  private func prefetchingNextPage(_ row: Row) -> Row {
+    let page: Int = 4096
+    guard row.record.count < page / 2, let next: UnsafeRawPointer = row.record.baseAddress?.advanced(by: page)
+    else {
+      return row
+    }
+    clmdb_prefetch(next - Int(bitPattern: next) % page, 1)
+    clmdb_prefetch(next, row.record.count)
+    return row
   }
 }

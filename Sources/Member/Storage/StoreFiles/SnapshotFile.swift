@@ -68,9 +68,12 @@ package final class SnapshotFile {
     if found != expected { throw .wrongDigest(path: path, expected: expected, found: found) }
   }
 
-  /// Checks every page, and counts the content.
+  /// Checks every page, then counts the content.
   package func status() throws(SnapshotError) -> SnapshotStatus {
-    try reading { () throws(BoltError) in try SnapshotStatus(of: image) }
+    try reading { () throws(BoltError) -> SnapshotStatus in
+      try image.check()
+      return try SnapshotStatus(of: image)
+    }
   }
 
   /// Index of the last log entry in the store. 0 if it is not stored.

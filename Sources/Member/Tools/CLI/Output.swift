@@ -6,7 +6,7 @@ import Synchronization
 /// text.
 package enum Output {
   private static let kept = 64 * 1024
-  private static let waiting = Mutex<ByteWriter>(ByteWriter())
+  private static let waiting = Mutex<Bytes>([])
   /// Writes to a descriptor. Ignores errors: the reader has gone, and there is nowhere to report it. `Daemon` and tests replace it.
   package static var destination: (Bytes, Int32) -> Void {
     get { writer.withLock { $0 }.value }
@@ -18,28 +18,16 @@ package enum Output {
   private static let writer: Mutex<TransferBox<(Bytes, Int32) -> Void>> = Mutex(
     TransferBox { _ = BlockingIO.write($0, to: $1) })
 
-  /// Lets `append` encode into the buffer. It must not call `Output`, except for `drain`.
-  package static func write(with append: (inout ByteWriter) -> Void) {
+  package static func write(_ bytes: Bytes) {
     waiting.withLock { waiting in
-      append(&waiting)
-      drain(&waiting)
+      waiting += bytes
+      if waiting.count >= kept { send(&waiting) }
     }
   }
 
-  /// Sends the buffer if it is full. An encoder with much output calls this on the buffer that `write(with:)` has given it.
-  package static func drain(_ buffer: inout ByteWriter) { if buffer.count >= kept { send(&buffer) } }
-
-  package static func line(with append: (inout ByteWriter) -> Void) {
-    write { output in
-      append(&output)
-      output.append(UInt8(ascii: "\n"))
-    }
-  }
-
-  package static func write(_ bytes: Bytes) { write { $0.append(bytes) } }
-  package static func write(_ text: String) { write { $0.append(text) } }
-  package static func line(_ text: String) { line { $0.append(text) } }
-  package static func line(_ bytes: Bytes) { line { $0.append(bytes) } }
+  package static func write(_ text: String) { write(text.bytes) }
+  package static func line(_ text: String) { write(text + "\n") }
+  package static func line(_ bytes: Bytes) { write(bytes + [0x0A]) }
 
   /// Writes the buffer out.
   package static func flush() { waiting.withLock { send(&$0) } }
@@ -52,12 +40,8 @@ package enum Output {
     destination(text.bytes, 2)
   }
 
-  /// Sends in pieces, so that a large result is not in memory twice.
-  private static func send(_ output: inout ByteWriter) {
-    while !output.isEmpty {
-      let piece: Bytes = output.withSpan { Bytes($0.prefix(2 * kept)) }
-      destination(piece, 1)
-      output.removeFirst(piece.count)
-    }
+  private static func send(_ bytes: inout Bytes) {
+    destination(bytes, 1)
+    bytes.removeAll(keepingCapacity: true)
   }
 }

@@ -59,22 +59,6 @@ package struct Printer {
 }
 
 /// Lines of the format `fields`. As etcd 3.4: etcdctl/ctlv3/command/printer_fields.go.
-package func fieldLines(_ fields: KeyValuePairs<StaticString, any CustomStringConvertible>) -> String {
-  var output = ByteWriter()
-  for (name, value) in fields { output.appendField(name) { $0.append(value.description) } }
-  return output.withSpan { String(utf8: $0) }
-}
-
-extension ByteWriter {
-  /// Appends one line of the format `fields`.
-  package mutating func appendField(
-    _ name: StaticString, prefix: StaticString = "", value: (inout ByteWriter) -> Void
-  ) {
-    append(UInt8(ascii: "\""))
-    append(prefix)
-    append(name)
-    append("\" : " as StaticString)
-    value(&self)
-    append(UInt8(ascii: "\n"))
-  }
+package func fieldLines(_ fields: KeyValuePairs<String, any CustomStringConvertible>) -> String {
+  fields.map { "\"\($0.key)\" : \($0.value.description)\n" }.joined()
 }

@@ -26,8 +26,8 @@ extension Command {
       compare: try read("compares:", TxnLines.compare),
       success: try read("success requests (get, put, del):", TxnLines.operation),
       failure: try read("failure requests (get, put, del):", TxnLines.operation))
-    let reply: Bytes = try invocation.reply(EtcdRPC.txn.undecoded, query, isTimed: false)
-    try invocation.printer().txn(encoded: reply)
+    let reply = try invocation.reply(EtcdRPC.txn, query, isTimed: false)
+    try invocation.printer().txn(reply)
   }
 }
 

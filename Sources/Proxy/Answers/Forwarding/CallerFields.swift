@@ -15,7 +15,7 @@ extension HeaderList {
     return found
   }
 
-  package static func isCallerField(_ name: ByteSpan) -> Bool {
+  static func isCallerField(_ name: ByteSpan) -> Bool {
     switch name.count {
     case 5: name.equals("token")
     case 9: name.equals("token-bin")

@@ -614,7 +614,6 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   private func accountForBuffer(_ context: ProxyCall) {
     exchange.noteBufferedReply(reader.bufferedBytes)
-    context.onBuffered?(reader.bufferedBytes)
     guard reply.buffer == .unrequested, let length = reply.gauge.firstLength,
       length >= Limits.ReplyBuffers.smallestBytes, ReplyReader.buffersWholeReply(to: context)
     else { return }

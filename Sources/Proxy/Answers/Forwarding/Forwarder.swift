@@ -113,9 +113,6 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
     requests.add(request)
   }
 
-  /// Counts a request that gets the reply to another one.
-  package func countShared(_ exchange: Exchange) { metrics?.shared(exchange.method) }
-
   func remove(_ request: ForwardedRequest) { requests.remove(request) }
 
   /// To be called every second.

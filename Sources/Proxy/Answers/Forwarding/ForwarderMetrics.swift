@@ -33,11 +33,6 @@ struct ForwarderMetrics {
 
   mutating func received(_ method: Method) { byMethod[Int(method.rawValue)].requests += 1 }
 
-  mutating func shared(_ method: Method) {
-    received(method)
-    byMethod[Int(method.rawValue)].succeeded += 1
-  }
-
   /// A reply's head has arrived. Statuses outside of HTTP's range count as 0.
   mutating func handled(_ method: Method, status: Int, took: TimeSpan) {
     let status = (100...599).contains(status) ? status : 0

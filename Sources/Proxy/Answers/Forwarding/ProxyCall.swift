@@ -18,8 +18,6 @@ package final class ProxyCall: CallContext {
   package var onRevision: ((Int64) -> Void)?
   /// Called with a member's reply as the client gets it, unless it is too long for the cache.
   package var onReply: ((Bytes) -> Void)?
-  /// Called with the bytes of a member's reply that wait for the rest of their message or field.
-  package var onBuffered: ((_ bytes: Int) -> Void)?
   /// Called when the call is over, whatever its outcome.
   package var onEnd: (() -> Void)?
   /// A serializable read must not be answered below this revision.
@@ -138,7 +136,6 @@ package final class ProxyCall: CallContext {
 
   package func callFinished() {
     onReplyBegins = nil
-    onBuffered = nil
     answer.take()?.ended(self)
     onEnd.take()?()
   }

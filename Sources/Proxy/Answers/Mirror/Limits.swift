@@ -40,10 +40,6 @@ extension Limits.Mirror {
   static var firstPageKeys: Int64 { 50 }
   static var pageKeys: Int64 { 1_000 }
   static var pageBytes: Int { 512 * 1024 }
-  /// A message of the watch stream is decoded and applied in pieces of this size.
-  package static var fragmentBytes: Int { 32 * 1024 }
-  /// A revision with more events may be a `LargeDeletion`, which examines this many in one step.
-  package static var eventsPerStep: Int { 1_000 }
   /// A copy waits for the disk while it has more rows than this to write.
   static var unwrittenRows: Int { 20_000 }
   /// Rows of this size are committed without waiting for `commitInterval`. If the previous commit is still running, the mirror stops

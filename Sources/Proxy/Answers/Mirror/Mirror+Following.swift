@@ -72,41 +72,18 @@ extension Mirror {
     pause(now: now, isRefusal: isRefusal)
   }
 
-  /// Continues with the revisions that have waited for the disk, or for a large one. False if there are none, or they still wait.
-  func applyWaiting(now: Instant) -> Bool {
-    if upstream?.deletion != nil {
-      guard continueDeletion() else { return true }
-    } else if upstream?.fetch?.wait.isPending != false {
-      return false
-    }
+  /// Continues with the revisions that have waited for the disk. False if there are none, or they still wait.
+  func applyFetched(now: Instant) -> Bool {
+    guard upstream?.fetch?.wait.isPending == false else { return false }
     applyComplete(now: now)
     settleReads(now: now)
     return true
   }
 
-  /// Revisions that wait must not be dropped with their stream, because the cluster may never send them again.
+  /// Revisions that wait for the disk must not be dropped with their stream, because the cluster may never send them again.
   private func applyBeforeEnd(of stream: UInt64, now: Instant) {
-    guard upstream?.number == stream, upstream?.fetch.take() != nil || upstream?.deletion != nil else { return }
-    while !continueDeletion() {}
+    guard upstream?.number == stream, upstream?.fetch.take() != nil else { return }
     applyComplete(mayWait: false, now: now)
-  }
-
-  /// Takes one step for a large revision. True once it is applied, or has to be applied event by event.
-  private func continueDeletion() -> Bool {
-    guard let finding = upstream?.deletion?.step(store) else { return true }
-    if case .undecided = finding { return false }
-    guard let events = upstream?.deletion.take()?.events else { return true }
-    guard case .deletesKeys(let first, let last) = finding, let revision = events.first?.kv?.modRevision,
-      let span = store.followDeletion(of: KeyRange(first, last + [0]), count: events.count, at: revision)
-    else {
-      upstream?.examined = events
-      return true
-    }
-    lineage.recent.note(last, at: revision, isDeletion: true)
-    hub.leaveToHistory(span)
-    hub.follow(to: revision)
-    stall.watchDelivered()
-    return true
   }
 
   /// True if watchers need previous records for the next revision that are not in memory. Those of later revisions are fetched with them.
@@ -128,12 +105,6 @@ extension Mirror {
   private func applyComplete(mayWait: Bool = true, now: Instant) {
     var changes: [Change] = []
     while true {
-      if mayWait, upstream?.deletion == nil, upstream?.isNextLarge == true, let events = upstream?.removeNext()
-      {
-        upstream?.fetch = nil
-        upstream?.deletion = LargeDeletion(events)
-      }
-      if upstream?.deletion != nil { return }
       if mayWait, waitsForPreviousRecords(now: now) { return }
       guard let events = upstream?.removeNext() else { break }
       changes.removeAll(keepingCapacity: true)

@@ -106,8 +106,7 @@ extension Mirror {
   /// Without progress replies, a watch that is open has to stand in for the proof that no change is missing.
   private var assumesDelivery: Bool {
     !knowsProgress && !missesChanges && progressReplies == .useless && !isWaitingForDisk
-      && options.coverage.ranges.count == 1 && upstream?.fetch == nil && upstream?.deletion == nil
-      && upstream?.isCreated == true
+      && options.coverage.ranges.count == 1 && upstream?.fetch == nil && upstream?.isCreated == true
   }
   /// The assumption no longer counts once the upstream turns out to give proof.
   var assumed: (revision: Int64, at: Instant)? { knowsProgress ? nil : lineage.assumed }
@@ -117,14 +116,12 @@ extension Mirror {
   /// True if the hub can serve this watcher without a gap. The request must be valid.
   package func canServe(_ watch: WatchCreateRequest, now: Instant) -> Bool {
     let key = watch.key.isEmpty ? [0] : watch.key
-    guard servesWatches(now: now), options.coverage.contains(key, watch.rangeEnd) else { return false }
+    guard isReadable, !isStalled(now: now), options.coverage.contains(key, watch.rangeEnd) else { return false }
+    guard state == .following && !isClusterAway || options.allowsDuringOutage(age: age(now: now)) else {
+      return false
+    }
     return watch.startRevision == 0
       || watch.startRevision > max(store.compactRevision, hub.compactedRevision - 1)
-  }
-
-  package func servesWatches(now: Instant) -> Bool {
-    guard isReadable, !isStalled(now: now) else { return false }
-    return state == .following && !isClusterAway || options.allowsDuringOutage(age: age(now: now))
   }
 
   // MARK: Confirmations

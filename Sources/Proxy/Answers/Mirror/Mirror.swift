@@ -166,24 +166,14 @@ package final class Mirror {
     hub.tick(now: now, into: &hub.output)
   }
 
-  /// Takes one step of the long work: revisions that have waited, the rows of a large deletion, the history's end. True if another step
-  /// can follow at once.
-  package func step(now: Instant) -> Bool {
-    if applyWaiting(now: now) { return true }
-    guard store.isDeleting else { return upkeep.removeRows(store, now: now) }
-    store.continueDeletions()
-    return !store.isDeletionWaitingForDisk
-  }
-
-  /// Writes to disk, and finds out whether there is long work. If the result is true, the owner calls `step` until that returns false.
-  ///
-  /// - Parameter isStepping: the owner is still doing so.
-  package func endTurn(isStepping: Bool = false, now: Instant) -> Bool {
+  /// Does a slice of the long work: watchers that are behind, the history's end, writes to disk. True if there is more to do at
+  /// once.
+  package func endTurn(now: Instant) -> Bool {
     store.backend.reapReads()
+    let hasApplied: Bool = applyFetched(now: now)
+    if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) }
     // An outage may show a past revision for hours.
-    if !isClusterAway { upkeep.cut(store, hub, historyTime: options.historyTime, now: now) }
-    let hasSteps: Bool = !isStepping && step(now: now)
-    upkeep.run(store, now: now)
+    let isCutting = upkeep.run(store, hub, historyTime: isClusterAway ? nil : options.historyTime, now: now)
     if let copy {
       upkeep.commit(copy.store.backend, now: now)
       copy.store.backend.endTurn()
@@ -194,12 +184,8 @@ package final class Mirror {
       discardState(because: "the mirror's file is damaged", now: now)
     }
     store.backend.endTurn()
-    return hasSteps
+    return hasApplied || isCutting || hub.hasCatchingUp && !store.isHistoryWaitingForDisk
   }
-
-  /// Takes one step for the watchers that are behind. Whoever empties the hub's output calls it, while `canCatchUp` is true.
-  package func catchUp() { if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) } }
-  package var canCatchUp: Bool { hub.canCatchUp(from: store) }
 
   // MARK: States
 
@@ -254,8 +240,6 @@ package final class Mirror {
   /// `new` then has the old keys.
   func replaceContent(with new: Store, setsAside: Bool = false) {
     let old = store.backend
-    // Otherwise the old store could commit nothing when it is closed.
-    store.finishDeletions()
     store.install(new)
     effects.append(.discard(old, keys: new, setsAside: setsAside))
   }

@@ -18,14 +18,17 @@ struct Upkeep {
 
   mutating func began(at revision: Int64, now: Instant) { marks = [(now, revision)] }
 
-  mutating func run(_ store: Store, now: Instant) {
+  /// Does a slice of the work. True if there is more to do at once. Without a `historyTime`, the history is not cut.
+  mutating func run(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan?, now: Instant) -> Bool {
     if reviewedAt.map({ now - $0 >= .seconds(1) }) ?? true {
       reviewedAt = now
       store.backend.reviewMemory()
     }
+    if let historyTime { cut(store, hub, historyTime: historyTime, now: now) }
+    let isCutting = removeRows(store, now: now)
     commit(store.backend, now: now)
-    // The rows of a large deletion can only be committed together.
-    waitsForDiskSince = store.backend.hasRoomForRows || store.isDeleting ? nil : waitsForDiskSince ?? now
+    waitsForDiskSince = store.backend.hasRoomForRows ? nil : waitsForDiskSince ?? now
+    return isCutting
   }
 
   mutating func commit(_ backend: any Backend, now: Instant) {
@@ -40,7 +43,7 @@ struct Upkeep {
     backend.seal()
   }
 
-  mutating func cut(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan, now: Instant) {
+  private mutating func cut(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan, now: Instant) {
     if let last = marks.last, now - last.time >= Limits.Mirror.historyStep {
       marks.append((now, store.currentRevision))
     }
@@ -62,8 +65,7 @@ struct Upkeep {
     hub.compacted(to: store.compactRevision)
   }
 
-  /// Takes one step of a compaction. True if another can follow at once.
-  mutating func removeRows(_ store: Store, now: Instant) -> Bool {
+  private mutating func removeRows(_ store: Store, now: Instant) -> Bool {
     guard store.isCompacting else { return false }
     let progress = store.compactSlice()
     if progress != .waitingForReaders {

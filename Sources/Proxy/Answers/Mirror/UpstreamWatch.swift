@@ -36,10 +36,6 @@ struct UpstreamWatch {
   private(set) var pendingBytes = 0
   /// Set while the next revision waits for previous records that the mirror's watchers need.
   var fetch: (wait: DiskWait, rounds: Int, since: Instant)?
-  /// The next revision, while it is examined. `removeNext` has returned it already.
-  var deletion: LargeDeletion?
-  /// The next revision, after it has turned out to be no deletion of a range.
-  var examined: ArraySlice<KVEvent>?
   /// When the last message came, or the stream was opened.
   var heardAt: Instant
   /// When progress was last requested. Nil after the reply.
@@ -99,13 +95,12 @@ struct UpstreamWatch {
     }
     watchers[place].events += reply.events
     // The rest of a fragmented reply may have more events of the same revision.
-    watchers[place].complete = max(complete, reply.fragment ? last - 1 : last)
+    if !reply.fragment { watchers[place].complete = max(watchers[place].complete, last) }
     return pendingBytes > Limits.Mirror.pendingBytes ? .failed : .received
   }
 
   /// Removes the events of the next complete revision. Nil if there is none.
   mutating func removeNext() -> ArraySlice<KVEvent>? {
-    if let events = examined.take() { return events }
     guard let revision = watchers.compactMap(\.nextRevision).min(), revision <= complete else { return nil }
     var events: ArraySlice<KVEvent> = []
     for place in watchers.indices where watchers[place].nextRevision == revision {
@@ -116,19 +111,8 @@ struct UpstreamWatch {
     return events
   }
 
-  /// The next revision is complete, and one range has more than `eventsPerStep` events of it.
-  var isNextLarge: Bool {
-    guard examined == nil else { return false }
-    return watchers.contains { watcher in
-      let far: Int = watcher.removed + Limits.Mirror.eventsPerStep
-      guard far < watcher.events.count, let revision = watcher.events[far].kv?.modRevision else { return false }
-      return revision <= complete && revision == watchers.compactMap(\.nextRevision).min()
-    }
-  }
-
   /// The events that `removeNext` would return.
   var nextEvents: [KVEvent] {
-    if let examined { return Array(examined) }
     guard let next: Int64 = watchers.compactMap(\.nextRevision).min(), next <= complete else { return [] }
     return watchers.flatMap { $0.events[$0.removed...].prefix { $0.kv?.modRevision == next } }
   }
@@ -141,7 +125,7 @@ extension UpstreamWatch.Watcher {
   /// Removes the next events, which all have this revision.
   fileprivate mutating func remove(_ revision: Int64) -> ArraySlice<KVEvent> {
     let start = removed
-    removed = events[start...].lowerBound { $0.kv?.modRevision == revision }
+    while nextRevision == revision { removed += 1 }
     let some = events[start..<removed]
     // Under steady load, some events may always be waiting.
     if removed == events.count || removed > max(events.count / 2, Limits.DiskReads.aheadRows) {

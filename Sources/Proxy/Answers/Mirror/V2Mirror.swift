@@ -231,17 +231,17 @@ package final class V2Mirror {
   }
 
   /// The reply to `load`. The index of `new` is that of `reply`.
-  package func loaded(_ reply: V2Copy, _ new: V2ReplyHead, number: UInt64, now: Instant) {
+  package func loaded(_ reply: V2Event, _ new: V2ReplyHead, number: UInt64, now: Instant) {
     guard let load, load.number == number else { return }
     self.load = nil
     nextLoad = now + Limits.Mirror.treeInterval
     guard isSameCluster(new), new.index >= load.shownIndex else { return discardState(now: now) }
-    guard reply.isDirectory, reply.index <= Limits.Raft.index else { return }
+    guard reply.node.isDirectory, reply.etcdIndex <= Limits.Raft.index else { return }
     note(new)
     let before: (index: UInt64, content: Int?) = (tree.index, isLoaded ? tree.contentHash : nil)
     isExact = tree.install(reply, followedBy: load.events)
     let hasChanged: Bool = tree.index > before.index && before.content.map { $0 != tree.contentHash } == true
-    owedEvent = (max(reply.newestFile, hasChanged ? before.index + 1 : 0), now)
+    owedEvent = (max(reply.node.newestFile, hasChanged ? before.index + 1 : 0), now)
     (isLoaded, isDoubted) = (true, false)
     freshSince = load.since
   }
@@ -264,8 +264,6 @@ package final class V2Mirror {
   private func forgetTree(now: Instant) {
     tree.breakHistory()
     historyStart = lastEvent
-    // Its reply may date from before the refusal.
-    load = nil
     (isLoaded, isExact) = (false, false)
     nextLoad = now + Limits.Mirror.refusalPause
   }

@@ -16,10 +16,8 @@ extension Limits.Mirror {
   static var versionRetryInterval: TimeSpan { .seconds(2) }
   /// The recovery of a watch is logged this long after its last failure.
   static var recoveryTime: TimeSpan { .seconds(1) }
-  /// A larger v2 tree is not mirrored: it may have to be loaded again every few seconds.
+  /// A larger v2 tree is not mirrored: reading the reply would hold the event loop for too long.
   static var treeBytes: Int { 4 * 1024 * 1024 }
-  /// The listing of a larger v2 tree is parsed on a thread.
-  static var promptTreeBytes: Int { 32 * 1024 }
 }
 
 extension Limits {

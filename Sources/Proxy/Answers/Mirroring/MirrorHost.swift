@@ -41,7 +41,7 @@ package final class MirrorHost {
   )
   /// Why the last read or watch of the mirror failed; nil once the cluster has confirmed the copy again.
   package private(set) var lastError: String?
-  package private(set) var isClosed = false
+  private(set) var isClosed = false
   let loop: EventLoop
   /// For calls that may outlive the host. Weak references to it would slow each read.
   private(set) lazy var unownedSelf: UnownedReference<MirrorHost> = UnownedReference(self)
@@ -53,12 +53,10 @@ package final class MirrorHost {
   private let members: MemberStates
   var verdict: OutageMonitor { members.members.outage }
   let log: Log
-  /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in. `backlog` has the fragments of a large
-  /// message, and the messages behind it.
-  private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?, backlog: ArraySlice<Bytes>)?
-  private var timers: (tick: Timer, confirmation: Timer)?
-  /// Deferred work is calling `step`.
-  private var isStepping: Bool = false
+  /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
+  private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?)?
+  private var ticker: Timer?
+  private var confirmationTimer: Timer?
   package private(set) lazy var outage: OutageState = OutageState(self, members.members)
   /// The cluster of a stored copy that was made under other flags, until the proxy has chosen its own.
   private var doubtedOrigin: ClusterIdentity?
@@ -128,10 +126,8 @@ package final class MirrorHost {
 
   package func start() {
     files.watch(on: loop) { [unowned self] in endTurn() }
-    timers = (
-      Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() },
-      Timer(loop) { [unowned self] in tick() }
-    )
+    ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
+    confirmationTimer = Timer(loop) { [unowned self] in tick() }
     if !mirror.options.hasAllRevisions {
       members.onStatus = { [unowned self] in
         mirror.progressReplies = $0
@@ -148,7 +144,7 @@ package final class MirrorHost {
   /// A member got connected, or the members have changed.
   package func memberConnected() {
     // Not before `start`, and not after `close`.
-    guard timers != nil else { return }
+    guard ticker != nil else { return }
     members.check()
     reportHistory()
     mirror.memberConnected(now: loop.now)
@@ -182,9 +178,9 @@ package final class MirrorHost {
     clients.tick()
     storeAge(isLast: true)
     isClosed = true
-    timers = nil
+    ticker = nil
+    confirmationTimer = nil
     closeWatch()
-    mirror.store.finishDeletions()
     members.close()
     outage.logins.close()
     files.close()
@@ -212,7 +208,7 @@ package final class MirrorHost {
     outage.answers?.tick()
     storeAge()
     // The new copy needs its age and `openMark` to be served after a restart during an outage.
-    if mirror.state == .following, !mirror.store.isDeleting, outage.storedAt != nil || !clients.isOpen {
+    if mirror.state == .following, outage.storedAt != nil || !clients.isOpen {
       files.replaceUnused(with: mirror.store.backend)
     }
     performEffects()
@@ -237,24 +233,12 @@ package final class MirrorHost {
   /// Call it at the end of each turn of the loop.
   package func endTurn() {
     if isClosed { return }
-    let hasSteps: Bool = mirror.endTurn(isStepping: isStepping, now: loop.now)
+    let hasMore = mirror.endTurn(now: loop.now)
     performEffects()
-    let isPaused: Bool = mirror.isWaitingForDisk || hasBacklog
-    stream?.rpc?.isPaused = isPaused
+    stream?.rpc?.isPaused = mirror.isWaitingForDisk
     if mirror.isBehind { stream?.route?.connection?.expectEvents(isOverdue: true) }
-    if let due = mirror.confirmationDue { timers?.confirmation.once(after: max(.zero, due - loop.now)) }
-    guard !isStepping, hasSteps || hasBacklog else { return }
-    isStepping = true
-    loop.deferSteps { [unownedSelf] in unownedSelf.target?.step() ?? false }
-  }
-
-  private func step() -> Bool {
-    if isClosed { return false }
-    let hasSteps: Bool = mirror.step(now: loop.now)
-    if hasBacklog { continueBacklog() }
-    performEffects()
-    isStepping = hasSteps || hasBacklog
-    return isStepping
+    if let due = mirror.confirmationDue { confirmationTimer?.once(after: max(.zero, due - loop.now)) }
+    if hasMore { loop.post {} }
   }
 
   /// Calls `done` with true if the mirror may show this past revision: the cluster has not compacted it, or cannot be reached.
@@ -381,7 +365,7 @@ package final class MirrorHost {
     closeWatch()
     guard logged.isInterrupted else { return sendWatch(requests, number) }
     // Whatever ended the last watch may call for a new token: authentication was enabled, a member restarted, or the token expired.
-    stream = (number, nil, nil, [])
+    stream = (number, nil, nil)
     client.signIn(deadline: loop.now + Limits.Mirror.pageTimeout, requiresLeader: true) {
       [unownedSelf] failure in
       guard let host = unownedSelf.target, host.stream?.number == number else { return }
@@ -402,7 +386,7 @@ package final class MirrorHost {
       host.closeWatch()
       host.mirror.watchEnded(stream: number, now: host.loop.now)
     }
-    stream = (number, rpc, route, [])
+    stream = (number, rpc, route)
     for (place, var request) in requests.enumerated() {
       request.watchID = Self.firstWatchID + Int64(place)
       rpc.send(WatchRequest(requestUnion: .createRequest(request)))
@@ -415,28 +399,7 @@ package final class MirrorHost {
   private func closeWatch() { stream.take()?.rpc?.cancel() }
 
   private func received(_ message: ByteSpan, _ number: UInt64) {
-    if stream?.number == number, hasBacklog || message.count > Limits.Mirror.fragmentBytes {
-      let fragments: [Bytes] = WatchFragments.split(message)
-      stream?.backlog += fragments
-      stream?.rpc?.isPaused = true
-    } else if let reply = try? WatchResponse(decoding: message) {
-      handle(reply, number)
-    }
-  }
-
-  private var hasBacklog: Bool { stream?.backlog.isEmpty == false }
-
-  private func continueBacklog() {
-    guard let number = stream?.number, let message: Bytes = stream?.backlog.popFirst() else { return }
-    if !hasBacklog { stream?.backlog = [] }
-    if let reply = try? WatchResponse(decoding: message) { return handle(reply, number) }
-    // The other fragments would make a part of a revision.
-    closeWatch()
-    noteInterruption("a message cannot be decoded")
-    mirror.watchEnded(stream: number, now: loop.now)
-  }
-
-  private func handle(_ reply: WatchResponse, _ number: UInt64) {
+    guard let reply = try? WatchResponse(decoding: message) else { return }
     if reply.canceled, reply.compactRevision == 0 {
       if reply.cancelReason == RPCStatus.userEmpty.description { noteAuthenticationEnabled() }
       noteInterruption("a member cancelled its watch: \(reply.cancelReason)")
@@ -456,8 +419,6 @@ package final class MirrorHost {
   }
 
   private func watchEnded(_ number: UInt64, _ failure: RPCFailure?) {
-    // The cluster may never send these revisions again.
-    while stream?.number == number, hasBacklog { continueBacklog() }
     guard stream?.number == number else { return }
     stream = nil
     noteInterruption(failure?.description)
@@ -600,7 +561,6 @@ package final class MirrorHost {
     if files.unused?.get(.meta, Self.openMark) != nil { files.discardUnused() }
     guard backend.get(.meta, Self.openMark) != nil else { return }
     backend.delete(.meta, Self.openMark)
-    mirror.store.finishDeletions()
     backend.commitAndWait()
   }
 

@@ -63,6 +63,12 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     if reason == .historyChanged { host.dropState() }
   }
 
+  /// Call it at the end of each turn of the loop.
+  package func endTurn() {
+    responder.endTurn()
+    responder.scheduler.step()
+  }
+
   // MARK: Permissions
 
   /// A transaction needs the permission to read its whole namespace. Most clients have that or none, and a member decides for the others.

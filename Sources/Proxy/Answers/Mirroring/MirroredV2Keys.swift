@@ -20,7 +20,6 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
   private let v3Host: MirrorHost
   private let order: RevisionOrder
   private lazy var watches: V2Watches = V2Watches(self)
-  private lazy var listings: V2Listings = V2Listings(self)
 
   package init(_ v3Host: MirrorHost, _ link: ClusterLink, next: any ExchangeHandler) {
     (self.v3Host, self.next, loop) = (v3Host, next, link.loop)
@@ -59,7 +58,7 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
     exchange.consumed(bytes.count)
   }
   package func requestEnded(_ exchange: Exchange) {
-    (exchange.userData as? V2Call).map(V2Keys(self, watches, listings).handle)
+    (exchange.userData as? V2Call).map(V2Keys(self, watches).handle)
   }
   package func requestCancelled(_ exchange: Exchange) { (exchange.userData as? V2Call)?.cancelled() }
   package func exchangeDrained(_ exchange: Exchange) { (exchange.userData as? V2Call)?.whenDrained?() }
@@ -112,9 +111,8 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
   }
 
   package func execute(
-    _ request: V2Request, isLarge: ((V2Listing) -> Void)?, _ done: @escaping (Result<V2Event, V2Error>) -> Void
+    _ request: V2Request, isLarge: (() -> Void)?, _ done: @escaping (Result<V2Event, V2Error>) -> Void
   ) { read(request, isLarge: isLarge, done) }
 
-  /// The mirror ends all watches when members begin to require authentication.
-  package func review(watch call: V2Call) {}
+  package func readLarge(_ request: V2Request, _ call: V2Call, began: Instant) { passOn(call) }
 }

@@ -1,9 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
-import EtcdInterfaces
 import EtcdMirror
-import EtcdPlatform
 import EtcdTLS
 import EtcdUpstream
 import EtcdV2Tree
@@ -17,8 +15,6 @@ final class V2MirrorHost {
   private var calls: [UInt64: MemberFetch] = [:]
   private var ticker: Timer?
   private var confirmationTimer: Timer?
-  /// Brings a large tree from the thread that has parsed it. Nil until there is one.
-  private var parsed: (completions: Completions, watch: WakeWatch)?
   /// Nobody has this name. So members refuse the calls while authentication guards the v2 keys, whatever the guest may read.
   private let credentials: HeaderList
 
@@ -40,7 +36,6 @@ final class V2MirrorHost {
     (ticker, confirmationTimer) = (nil, nil)
     for call in calls.values { call.cancel() }
     calls = [:]
-    parsed = nil
   }
 
   var now: Instant { members.now }
@@ -141,35 +136,13 @@ final class V2MirrorHost {
   private func load(_ number: UInt64) {
     fetch("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout) {
       [unowned self] head, body in
-      let parse: @Sendable () -> V2Copy? = {
-        body.count > Limits.Mirror.treeBytes
-          ? nil : V2Event(clientLine: body, index: head.index).map(V2Copy.init)
+      guard body.count <= Limits.Mirror.treeBytes, let reply = V2Event(clientLine: body, index: head.index)
+      else {
+        log(.info, "the mirror leaves the v2 API to the members: its keys need \(body.count) bytes or more")
+        return mirror.callFailed(.refused, number: number, now: now)
       }
-      guard body.count > Limits.Mirror.promptTreeBytes else {
-        return loaded(parse(), head, number, bodyBytes: body.count)
-      }
-      let send: @Sendable (V2Copy?) -> Void = completions().sender { [weak self] copy in
-        self?.loaded(copy, head, number, bodyBytes: body.count)
-        self?.performEffects()
-      }
-      _ = Thread(name: "etcd-v2-load") { send(parse()) }
+      mirror.loaded(reply, head, number: number, now: now)
     }
-  }
-
-  private func completions() -> Completions {
-    if let parsed { return parsed.completions }
-    let wake: Wake = Wake()
-    let completions: Completions = Completions(wake)
-    parsed = (completions, wake.watch(on: members.loop, completions.deliver))
-    return completions
-  }
-
-  private func loaded(_ copy: V2Copy?, _ head: V2ReplyHead, _ number: UInt64, bodyBytes: Int) {
-    guard let copy else {
-      log(.info, "the mirror leaves the v2 API to the members: its keys need \(bodyBytes) bytes or more")
-      return mirror.callFailed(.refused, number: number, now: now)
-    }
-    mirror.loaded(copy, head, number: number, now: now)
   }
 
   private func confirm(_ number: UInt64) {

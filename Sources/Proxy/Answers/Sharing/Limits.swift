@@ -23,9 +23,6 @@ extension Limits.GRPCProxy {
   static var permissionChecks: Int { 3 }
   /// Progress requests of one stream that wait. Further ones share their replies.
   static var owedProgressReplies: Int { 1_024 }
-  /// Watchers that are created, moved, removed or served between two looks at the clock, and the bytes that they may get.
-  static var watchersPerStep: Int { 32 }
-  static var eventBytesPerStep: Int { 256 * 1024 }
   /// Memory of a watch without its keys.
   static var watchOverheadBytes: Int { 256 }
   /// A watch's keys count this many times: in the tables, and twice on their way to the member. So the proxy reaches its own
@@ -52,11 +49,7 @@ extension Limits.GRPCProxy {
   static var cachedBytes: Int { 32 * 1024 * 1024 }
   /// Ranges with cached replies. Each is watched at a member.
   package static var cachedRanges: Int { Aging.room(2, of: 1_024) }
-  /// The reads of a range after which it is watched and cached. Once the cache is full, it takes more: replacing a watch costs as much
-  /// as several reads, and a scan over many keys would displace the ranges that are in use.
-  static var readsToCache: Int { 2 }
-  static var readsToDisplace: Int { Aging.room(2, of: 8) }
-  /// Ranges whose reads are counted for that.
+  /// Ranges requested once. A range is watched and cached when it is requested again.
   static var rememberedRanges: Int { Aging.room(8, of: 4_096) }
   /// A cached reply is fetched anew after this time even if nothing changed, since the client's permissions may have.
   package static var cacheTime: TimeSpan { .seconds(10) }

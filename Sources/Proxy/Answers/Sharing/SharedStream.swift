@@ -29,11 +29,6 @@ class SharedStream: RoutedRequest, CallHandler {
   private(set) var route: MemberRoute?
   /// Not `--max-recv-bytes`: one long event would stop the watches of all clients.
   private var replies: GRPCDeframer
-  /// While this is set, the member gets no flow-control credit for what arrives.
-  final var isPaused: Bool = false {
-    didSet { if oldValue, !isPaused { call?.consumed(exchange(&withheldBytes, with: 0)) } }
-  }
-  private var withheldBytes: Int = 0
   private var retryTimer: Timer?
   private var lastAttempt: Instant = Instant(nanoseconds: 0)
 
@@ -55,8 +50,6 @@ class SharedStream: RoutedRequest, CallHandler {
   func opened() {}
   /// A message from the member, valid during the call.
   func received(_ message: ByteSpan) {}
-  /// The member has ended the stream, which is still open during this call.
-  func willEnd() {}
   func lost(_ loss: Loss) {}
   /// `canSend` was false, and is true again.
   func drained() {}
@@ -91,7 +84,6 @@ class SharedStream: RoutedRequest, CallHandler {
 
   final func closeStream() {
     retryTimer = nil
-    isPaused = false
     route.take()?.end()
     call.take()?.cancel()
   }
@@ -132,7 +124,7 @@ class SharedStream: RoutedRequest, CallHandler {
   final func refused(_ refusal: MemberRoute.Refusal) { lose(.unreachable(refusal.status)) }
 
   final func callBody(_ call: Call, _ bytes: ByteSpan) {
-    if isPaused, call === self.call { withheldBytes += bytes.count } else { call.consumed(bytes.count) }
+    call.consumed(bytes.count)
     guard call === self.call else { return }
     if let refusal = replies.read(bytes, { received($0) }) { lose(.ended(refusal)) }
   }
@@ -140,7 +132,6 @@ class SharedStream: RoutedRequest, CallHandler {
   final func callDrained(_ call: Call) { if call === self.call { drained() } }
 
   final func callEnded(_ call: Call) {
-    if call === self.call { willEnd() }
     guard call === self.call else { return }
     let status = RPCStatus(call.grpcStatus)
     lose(route?.mayTryAnother(after: status.message) == true ? .disconnected(status) : .ended(status))

@@ -8,18 +8,6 @@ import EtcdWire
 /// Makes calls for an HTTP request, one at a time. They use the request's own exchange, so every stage sees the client's connection,
 /// certificate and headers.
 final class InnerCalls: ExchangeHandler {
-  /// What a call has left on its exchange, for the requests that share the call.
-  struct Outcome {
-    fileprivate let source: ObjectIdentifier
-    /// Nil if no call was admitted.
-    let head: CallHead?
-    fileprivate let token: String?
-    /// What the call has added, such as the age of stale data.
-    fileprivate let replyFields: HeaderList
-    fileprivate let user: String?
-    fileprivate let upstream: String?
-  }
-
   let exchange: Exchange
   /// Replaces the client's `Authorization`. An empty one removes it.
   var token: String?
@@ -30,10 +18,7 @@ final class InnerCalls: ExchangeHandler {
   /// As they were before the first call, since each call changes them.
   private let headers: HeaderList
   private let replyFields: HeaderList
-  /// Of the current call; nil until it has been admitted.
-  private(set) var head: CallHead?
-  private var unsent:
-    (method: EtcdWire.Method, message: Bytes, collector: ReplyCollector, onBuffered: (Int) -> Void)?
+  private var unsent: (method: EtcdWire.Method, message: Bytes, collector: ReplyCollector)?
   private var held: HeldRequest?
   private var current: ServerCall?
   /// Identifies the current call.
@@ -51,32 +36,27 @@ final class InnerCalls: ExchangeHandler {
     if !exchange.isClosed { (exchange.userData, exchange.requestOwner) = (self, .keyRead) }
   }
 
-  /// The callbacks run inside the call's source, so they must neither begin nor cancel a call.
-  ///
   /// - Parameters:
   ///   - receive: gets each message or piece, and returns false to end the call.
-  ///   - buffers: gets the size of what has arrived of the next one, and returns the same.
-  ///   - done: runs once, unless `cancel` comes first. `cancel` must follow it.
-  func call(
-    _ method: EtcdWire.Method, _ request: some WireMessage,
-    receive: @escaping (ByteSpan) throws(DecodeError) -> Bool,
-    buffers: @escaping (Int) -> Bool, done: @escaping (RPCStatus?) -> Void
+  ///   - done: runs outside of the call's source, unless `cancel` comes first.
+  func call<Reply: WireMessage>(
+    _ method: EtcdWire.Method, _ request: some WireMessage, receive: @escaping (Reply) -> Bool,
+    done: @escaping (RPCStatus?) -> Void
   ) {
     cancel()
-    let own: Int = number
-    let end: (RPCStatus?) -> Void = { [self] status in
+    let end: (RPCStatus?) -> Void = { [self, own = number] status in
       guard number == own, !Swift.exchange(&isEnding, with: true) else { return }
-      exchange.replyReader = .nobody
-      done(status)
+      pipeline.sources.link.loop.post { [self] in
+        guard number == own else { return }
+        cancel()
+        done(status)
+      }
     }
     let collector = ReplyCollector(
       onFields: { [self] fields throws(DecodeError) in
-        if number == own, !isEnding, !(try receive(fields)) { end(nil) }
+        if !isEnding, !receive(try Reply(decoding: fields)) { end(nil) }
       }, onEnd: end)
-    unsent = (
-      method, request.encoded(), collector, { [self] in if number == own, !isEnding, !buffers($0) { end(nil) } }
-    )
-    exchange.replyReader = .handler
+    unsent = (method, request.encoded(), collector)
     requestBegan(exchange)
   }
 
@@ -84,42 +64,14 @@ final class InnerCalls: ExchangeHandler {
     number += 1
     isEnding = false
     unsent = nil
-    head = nil
     held.take()?.requestCancelled(exchange)
     current.take()?.cancel()
-    exchange.replyReader = .client
     exchange.noteKept(0)
   }
 
-  /// Read it before `cancel`.
-  var outcome: Outcome {
-    var added = HeaderList()
-    let fields: HeaderList = exchange.replyFields
-    for index in (0..<fields.count).dropFirst(replyFields.count) {
-      added.add(fields.name(at: index), fields.value(at: index))
-    }
-    return Outcome(
-      source: ObjectIdentifier(self), head: head, token: token, replyFields: added, user: exchange.report.user,
-      upstream: exchange.report.upstream)
-  }
-
-  func hasMade(_ outcome: Outcome) -> Bool { outcome.source == ObjectIdentifier(self) }
-
-  /// Leaves the exchange as if the call of another request had been its own.
-  func adopt(_ outcome: Outcome) {
-    token = outcome.token
-    exchange.replyFields = replyFields
-    if !outcome.replyFields.isEmpty { exchange.replyFields.append(outcome.replyFields) }
-    if let user = outcome.user { exchange.noteUser(user) }
-    if let upstream = outcome.upstream { exchange.noteUpstream(upstream) }
-    if let head = outcome.head { countShared(head) }
-  }
-
-  func countShared(_ head: CallHead) { pipeline.countShared(head, exchange) }
-
   /// Also resumes a call that was held.
   func requestBegan(_ exchange: Exchange) {
-    guard let (method, message, collector, onBuffered) = unsent else { return }
+    guard let (method, message, collector) = unsent else { return }
     exchange.replaceHeaders(headers(for: method))
     exchange.replyFields = replyFields
     current = pipeline.open(method, on: exchange, collector, orLater: self)
@@ -127,10 +79,6 @@ final class InnerCalls: ExchangeHandler {
     claimEvents()
     if exchange.isClosed { return onCancel() }
     guard let current else { return }
-    if let call = current.context as? ProxyCall {
-      head = call.head
-      call.onBuffered = onBuffered
-    }
     message.withSpan { message in
       do throws(RPCStatus) { try pipeline.receive(message, for: current) } catch { current.fail(error) }
     }

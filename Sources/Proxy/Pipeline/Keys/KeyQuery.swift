@@ -88,15 +88,6 @@ struct KeyQuery {
       key: after.map { $0 + [0] } ?? start, rangeEnd: end, limit: Int64(limit), revision: revision)
   }
 
-  /// Equal for queries that get the same response, whatever their tags and waits. No name is the beginning of another.
-  var name: Bytes {
-    let range: Bytes = range.encoded()
-    return "\(isPrefix) \(key.count) \(range.count) ".bytes + key + range
-  }
-
-  /// A guess at the size of the page, before the first read.
-  var expectedBytes: Int { isPrefix ? limit * Limits.KeyReads.usualPairBytes : 0 }
-
   /// The path and query of the next page.
   func link(after last: Bytes, revision: Int64) -> String {
     "/kv/?key=\(PercentEncoding.component(key))&prefix&limit=\(limit)&revision=\(revision)&after=\(PercentEncoding.component(last))"

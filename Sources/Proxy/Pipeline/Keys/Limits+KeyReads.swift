@@ -8,25 +8,6 @@ extension Limits {
     static var pageKeys: Int { 1000 }
     /// A page ends with the key that reaches this size, because it is held in memory until its tag is known.
     static var pageBytes: Int { 1 << 20 }
-    /// For the expected size of a list that has not been read yet.
-    static var usualPairBytes: Int { 256 }
-    /// A read of up to this size never waits for memory.
-    static var smallPageBytes: Int { 32 * 1024 }
-    /// Expected bytes of the running reads in each lane of the `ReadQueue`: 256 small reads, or four full pages.
-    static var runningBytes: Int { 4 << 20 }
-    /// A read that takes longer than this lets further ones begin.
-    static var roundTime: TimeSpan { .milliseconds(50) }
-    /// While clients have not read their responses, one large read still begins after so many rounds.
-    static var roundsBetweenTightReads: Int { 5 }
-    /// Requests that get their result, or that are woken, in one step of deferred work.
-    static var repliesPerStep: Int { 32 }
-    static var wakesPerStep: Int { 256 }
-    /// A longer response of a watch counts as a change, and is not read.
-    static var watchResponseBytes: Int { 8 * 1024 }
-    /// Bounds of `RecentPages`. The bodies come on top. A shorter page is encoded in a few microseconds.
-    static var keptPageBytes: Int { 4 << 20 }
-    static var keptPageTime: TimeSpan { .seconds(5) }
-    static var smallestKeptPageBytes: Int { 2 * 1024 }
     /// Bounds the time for which a client that vanished without closing its connection occupies a watch.
     static var waitTime: TimeSpan { .seconds(3600) }
     /// Backoff of a waiting request after a failed call. The longest pause delays a change that follows an outage.

@@ -47,13 +47,6 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
 
   private func socket(_ number: Int32) -> SimulatedSocket { find(number, SimulatedSocket.self) }
 
-  /// Returns a socket after the time that a read or write of it takes, if it belongs to a client.
-  private func socket(_ number: Int32, after span: TimeSpan) -> SimulatedSocket {
-    let found = socket(number)
-    if span > .zero, found.local.port == 2379 { EtcdSimulator.sleep(span) }
-    return found
-  }
-
   // MARK: Network
 
   func makePoller() -> any Poller { SimulatedPoller(self, machine) }
@@ -95,12 +88,10 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
 
   func receive(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, peeks: Bool) -> Int {
     SimulatedThread.current.willRead()
-    return socket(descriptor, after: machine.clientReadTime).receive(into: buffer, peeks: peeks)
+    return socket(descriptor).receive(into: buffer, peeks: peeks)
   }
 
-  func send(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
-    socket(descriptor, after: machine.clientWriteTime).send(bytes)
-  }
+  func send(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int { socket(descriptor).send(bytes) }
   func finishSending(_ descriptor: Int32) { socket(descriptor).finishSending() }
 
   func close(_ descriptor: Int32) {

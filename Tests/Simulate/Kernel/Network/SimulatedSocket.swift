@@ -32,8 +32,6 @@ final class SimulatedSocket: Descriptor {
   private var hasPeerFinished: Bool = false
   private var flight: [(arrival: Instant, payload: Payload)] = []
   private var linkFreeAt: Instant = now
-  /// When a narrow link has carried the last bytes that needed more than a second to get onto it.
-  private(set) var backlogEnd: Instant = Instant(nanoseconds: 0)
 
   private init(_ route: Route, local: SocketAddress, remote: SocketAddress) {
     self.route = route
@@ -185,7 +183,6 @@ final class SimulatedSocket: Descriptor {
     let byteCount = if case .bytes(let bytes) = payload { bytes.count } else { 0 }
     let (travel, transmission) = fabric.timing(of: byteCount, on: route)
     linkFreeAt = max(linkFreeAt, now) + transmission
-    if linkFreeAt - now > .seconds(1) { backlogEnd = linkFreeAt }
     flight.append((linkFreeAt + travel, payload))
     if flight.count == 1 { scheduler.at(linkFreeAt + travel) { self.deliver(stalledFor: .zero) } }
   }

@@ -109,12 +109,6 @@ import Testing
     #expect(ProcessFacts.openDescriptors > 2)
   }
 
-  @Test func `the heap's size comes from the kernel, without the pages of files`() {
-    let heap = ProcessFacts.dataBytes(in: "9000 700 500 40 0 600 0\n")
-    #expect(heap.resident > 0 && heap.mapped == heap.resident * 3)
-    #expect(ProcessFacts.dataBytes(in: "") == (0, 0) && ProcessFacts.dataBytes.resident > 0)
-  }
-
   @Test func `the kernel's count of bytes on the network is found by its name`() {
     let text = "TcpExt: InOctets\nTcpExt: 9\nIpExt: InNoRoutes InOctets OutOctets New\nIpExt: 1 20 30 4\n"
     #expect(ProcessFacts.networkBytes(in: text) == (20, 30))

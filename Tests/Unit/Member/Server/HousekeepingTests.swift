@@ -108,8 +108,7 @@ import Testing
     #expect(client.request("POST", "/v3/kv/compaction", body: body.bytes).status == 0)
     let store = bench.replica.stateMachine.store
     #expect(store.compactRevision == 3 && store.isCompacting)
-    compactions.resume(hasWaitingCallers: false)
-    bench.endTurn()
+    for _ in 0..<100 where store.isCompacting { compactions.step(hasWaitingCallers: false) }
     #expect(!store.isCompacting && MemoryClient.Reply(client.output()).status == 200)
   }
 
@@ -121,21 +120,8 @@ import Testing
     let client = bench.client()
     #expect(client.request("POST", "/v3/maintenance/defragment", body: "{}".bytes).status == 0)
     #expect(store.isCompacting && bench.replica.defragmentations == 0)
-    compactions.resume(hasWaitingCallers: false)
-    bench.endTurn()
+    for _ in 0..<100 where store.isCompacting { compactions.step(hasWaitingCallers: false) }
     #expect(bench.replica.defragmentations == 1)
-  }
-
-  @Test func `a compaction pauses for waiting callers, unless writes would outrun it`() {
-    func slicesWithoutPause(written: UInt64, interval: TimeSpan = Limits.Compaction.sliceInterval) -> Int {
-      var pace = CompactionPace(batchRows: 128, interval: interval)
-      pace.observe(writtenRows: 7, hasWaitingCallers: true)
-      pace.observe(writtenRows: 7 + written, hasWaitingCallers: true)
-      return (0..<1_000).prefix { _ in pace.pauseAfterSlice() == nil }.count
-    }
-    #expect(slicesWithoutPause(written: 10) == 0)
-    #expect(slicesWithoutPause(written: 1_280) >= 30)
-    #expect(slicesWithoutPause(written: 1_280, interval: .milliseconds(10)) == 0)
   }
 
   @Test func `the leader compacts every five minutes, a follower never`() {

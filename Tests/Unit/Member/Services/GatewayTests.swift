@@ -327,7 +327,6 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
     }
     let replies = [WatchResponse(watchID: 1, events: events), WatchResponse(watchID: 2)]
     for reply in replies { call.send(reply) }
-    #expect(!call.canSend)
     var turns = 0
     var output = bench.take()[...]
     while !call.canSend, turns < 10 {
@@ -335,42 +334,20 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
       output += bench.take()
       turns += 1
     }
-    #expect(call.canSend)
+    #expect((3..<10).contains(turns))
 
     var messages: [Bytes] = []
     var finalFrames = 0
-    var frames = 0
     while let first = output.popFirst(), let short = output.popFirst() {
       let lengthBytes = short == 126 ? 2 : short == 127 ? 8 : 0
       let length = lengthBytes == 0 ? Int(short) : output.prefix(lengthBytes).reduce(0) { $0 << 8 | Int($1) }
       if first & 0x0f == 1 { messages.append([]) }
       if first & 0x80 != 0 { finalFrames += 1 }
-      frames += 1
       messages[messages.count - 1] += output.dropFirst(lengthBytes).prefix(length)
       output = output.dropFirst(lengthBytes + length)
     }
     let isEqual = messages == replies.map { #"{"result":"#.bytes + $0.json() + "}".bytes }
-    #expect(isEqual && finalFrames == 2 && frames >= 6)
-  }
-
-  @Test func `equal events are printed once for all watchers`() throws {
-    let method = try #require(Method.atGateway("/v3/watch"))
-    var printed = PrintedEvents()
-    let first = KVEvent(kv: KeyValue(key: [1]))
-    let second = KVEvent(kv: KeyValue(key: [2]))
-    for id in 0..<20 as Range<Int64> {
-      let events = id % 2 == 0 ? [first, second] : [second, first]
-      let head = WatchResponse(header: ResponseHeader(revision: id + 1), watchID: id, events: [events[0]])
-      var reply = ReplyTranscription(method)
-      var output = ByteWriter()
-      for piece in [head, WatchResponse(events: [events[1]])] {
-        try piece.encoded().withSpan { try printed.append($0, of: &reply, to: &output) }
-      }
-      reply.end(&output)
-      let text = output.bytes
-      #expect(text == WatchResponse(header: head.header, watchID: id, events: events).json())
-    }
-    #expect(printed.printedBytes == 2 * WatchResponse(events: [first, second]).encodedSize)
+    #expect(isEqual && finalFrames == 2)
   }
 
   @Test func `Whoever breaks the rules is told so and hears no more`() {

@@ -50,17 +50,15 @@ import Testing
     }
     let delivery = SharedEvents(reply)
     func revisions(_ encoded: SharedEvents.Encoded) throws -> [Int64] {
-      try WatchResponse(decoding: Bytes(encoded.bytes)).events.compactMap { $0.kv?.modRevision }
+      try WatchResponse(decoding: encoded.bytes).events.compactMap { $0.kv?.modRevision }
     }
     #expect(try revisions(delivery.encoded([], from: 0)) == [1, 2, 3, 4])
     #expect(try revisions(delivery.encoded([.noPuts], from: 0)) == [3])
     #expect(try revisions(delivery.encoded([.noDeletes], from: 1)) == [2, 4])
     #expect(
-      try WatchResponse(decoding: Bytes(delivery.encoded([], from: 0).bytes)).events.allSatisfy {
-        $0.prevKv == nil
-      })
+      try WatchResponse(decoding: delivery.encoded([], from: 0).bytes).events.allSatisfy { $0.prevKv == nil })
     let full = delivery.encoded([.previousPair], from: 0)
-    #expect(try WatchResponse(decoding: Bytes(full.bytes)).events == reply.events)
+    #expect(try WatchResponse(decoding: full.bytes).events == reply.events)
     #expect(full.fragments(limit: 1 << 20) == [0..<full.bytes.count])
     let fragments = full.fragments(limit: max(full.ends[1], full.bytes.count - full.ends[1]))
     #expect(fragments == [0..<full.ends[1], full.ends[1]..<full.bytes.count])

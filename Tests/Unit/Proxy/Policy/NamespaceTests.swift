@@ -109,8 +109,7 @@ import Testing
     #expect(Set(keys).count == 4)
     let events = SharedEvents(WatchResponse(events: [KVEvent(kv: KeyValue(key: "a/b/k".bytes))]))
     let seen = try ["", "a/", "a/b/"].map {
-      try WatchResponse(decoding: Bytes(events.encoded([], from: 0, in: Namespace($0.bytes)).bytes)).events[0]
-        .kv?.key
+      try WatchResponse(decoding: events.encoded([], from: 0, in: Namespace($0.bytes)).bytes).events[0].kv?.key
     }
     #expect(seen == ["a/b/k", "b/k", "k"].map(\.bytes))
   }

@@ -440,7 +440,7 @@ extension H2Session {
     if increment == 0 { return refuse(stream) }
     stream.h2.sendWindow += increment
     if stream.h2.sendWindow > Int(Int32.max) { return reset(stream, .flowControlError) }
-    if stream.hasUnsentBody {
+    if !stream.pending.isEmpty {
       resume(stream)
     } else if stream.isBlocked {
       noteDrained(stream)
@@ -453,7 +453,7 @@ extension H2Session {
     for stream in streams.all {
       stream.h2.sendWindow += change
       if stream.h2.sendWindow > Int(Int32.max) { return fail(.flowControlError) }
-      if stream.hasUnsentBody { resume(stream) }
+      if !stream.pending.isEmpty { resume(stream) }
     }
   }
 }

@@ -86,17 +86,6 @@ extension H2Session {
     queues.ready.append(stream)
   }
 
-  func attach(_ body: SharedBody, to stream: MessageStream) {
-    guard canSend(stream) else { return }
-    assert(!stream.hasUnsentBody)
-    stream.sharedBody = SharedBody.Reader(body)
-    held.sharingStreams += 1
-  }
-
-  func detachSharedBody(of stream: MessageStream) {
-    if stream.sharedBody.take() != nil { held.sharingStreams -= 1 }
-  }
-
   /// Frames the start of `bytes` and removes it, as far as that overtakes no stream that waits for the connection. This saves the copy into
   /// `pending`.
   func sendAtOnce(_ bytes: inout ByteSpan, of stream: MessageStream) {
@@ -114,7 +103,7 @@ extension H2Session {
   }
 
   /// Sends one frame of each stream in turn, until all wait for something, or another frame might exceed `byteCount`.
-  func sendBodies(upTo byteCount: Int, sharedBytes: Int) {
+  func sendBodies(upTo byteCount: Int) {
     if queues.ready.isEmpty { return }
     let start = writer.output.count
     let expected = min(held.pendingBytes, sendWindow)
@@ -122,24 +111,18 @@ extension H2Session {
       // Growing frame by frame would copy the batch once more.
       writer.output.writer.reserve(min(expected, Limits.Connection.sendBatchBytes))
     }
-    if sharedBytes > start, sendWindow > Limits.HTTP2.frameBytes,
-      let first = queues.ready[0].sharedBody
-    {
-      writer.output.writer.reserve(min(first.remainingBytes, sharedBytes - start) + H2FrameHead.byteCount)
-    }
     // If no stream could send, the socket will not release the reserved memory.
     defer { if writer.output.isEmpty { writer.output.removeAll() } }
     var next = 0
     while next < queues.ready.count {
-      let stream = queues.ready[next]
-      let isPieceFull: Bool = stream.sharedBody != nil && writer.output.count >= sharedBytes
-      if isPieceFull || isOutputFull || writer.output.count - start > byteCount - Limits.HTTP2.frameBytes {
+      if isOutputFull || writer.output.count - start > byteCount - Limits.HTTP2.frameBytes {
         queues.isCutShort = true
         break
       }
+      let stream = queues.ready[next]
       next += 1
       stream.h2.isQueued = false
-      sendBody(stream, sharedBytes: sharedBytes)
+      sendBody(stream)
     }
     if next == queues.ready.count {
       if next > 0 { queues.ready.removeAll(keepingCapacity: next <= Self.keptPlaces) }
@@ -148,9 +131,9 @@ extension H2Session {
     }
   }
 
-  private func sendBody(_ stream: MessageStream, sharedBytes: Int) {
+  private func sendBody(_ stream: MessageStream) {
     guard canSend(stream) else { return }
-    let waiting = stream.sharedBody?.remainingBytes ?? stream.pending.count
+    let waiting = stream.pending.count
     var count = 0
     if waiting > 0 {
       // WINDOW_UPDATE resumes the stream.
@@ -160,21 +143,13 @@ extension H2Session {
         return queues.stalled.append(stream)
       }
       count = min(waiting, stream.h2.sendWindow, sendWindow, peer.frameBytes)
-      if stream.sharedBody != nil { count = min(count, sharedBytes - writer.output.count) }
     } else if !stream.didFinish {
       return
     }
     let isLast = count == waiting && stream.didFinish
     var endsHere = false
     if isLast, case .none = stream.trailersOut { endsHere = true }
-    if let shared = stream.sharedBody {
-      shared.read { bytes in
-        writer.data(stream.id, bytes.extracting(..<count), isEnd: endsHere)
-        return count
-      }
-      if isLast { detachSharedBody(of: stream) }
-      dataSent(stream, count)
-    } else if count > 0 || endsHere {
+    if count > 0 || endsHere {
       stream.pending.withUnsent { writer.data(stream.id, $0.extracting(..<count), isEnd: endsHere) }
       if count > 0 {
         stream.pending.consume(count)
@@ -191,7 +166,7 @@ extension H2Session {
       if stream.isBlocked, stream.pending.count <= Limits.HTTP2.streamOutputLowWaterBytes {
         noteDrained(stream)
       }
-      if stream.hasUnsentBody { resume(stream) }
+      if !stream.pending.isEmpty { resume(stream) }
     }
   }
 

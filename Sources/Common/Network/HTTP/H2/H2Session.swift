@@ -96,15 +96,13 @@ final class H2Session {
   }
 
   /// Frames what may be sent now into `output`, up to its high-water mark. Closes streams that have ended.
-  ///
-  /// - Parameter sharedBytes: shared bodies are framed only while the output is shorter than this.
-  func flush(bodyBytes: Int = .max, sharedBytes: Int = .max) {
+  func flush(bodyBytes: Int = .max) {
     guard !isDead else { return }
     // With a client, the end of a stream can open others.
     repeat {
       queues.isCutShort = false
       sendResets()
-      sendBodies(upTo: bodyBytes, sharedBytes: sharedBytes)
+      sendBodies(upTo: bodyBytes)
       closeEndedStreams()
     } while !queues.isCutShort && !isDead && !(queues.ready.isEmpty && queues.resets.isEmpty)
     tellDrained()
@@ -151,7 +149,6 @@ final class H2Session {
   func unregister(_ stream: MessageStream) {
     guard streams.remove(stream) else { return }
     releaseUnconsumed(of: stream)
-    detachSharedBody(of: stream)
     held.pendingBytes -= stream.h2.accountedPending
     held.otherBytes -= stream.h2.accountedOther
     budget.change(by: -stream.h2.heldBytes)
@@ -206,7 +203,6 @@ final class H2Session {
   /// because its request must not be repeated.
   func endHeld(_ stream: MessageStream) {
     stream.pending.removeAll()
-    detachSharedBody(of: stream)
     account(stream)
     hold(stream, -stream.h2.accountedOther)
     reset(stream, stream.didFinish ? .enhanceYourCalm : .internalError)
@@ -247,7 +243,6 @@ final class H2Session {
     assert(held.pendingBytes == sum { $0.h2.accountedPending })
     assert(held.otherBytes == held.frameBytes + sum { $0.h2.accountedOther })
     assert(held.unconsumed == sum { $0.unconsumed })
-    assert(held.sharingStreams == sum { $0.sharedBody == nil ? 0 : 1 })
     assert(held.total <= budget.used)
     assert(held.closedWindow == 0 || held.unconsumed > Limits.HTTP2.unreadBytes)
     assert(reader.data != nil || receiveWindow.unprocessedBytes == held.closedWindow)
@@ -311,7 +306,6 @@ final class H2Session {
     held = H2HeldBytes()
     for stream in streams.all {
       stream.pending.removeAll()
-      stream.sharedBody = nil
       stream.h2.accountedPending = 0
       stream.h2.accountedOther = 0
     }
@@ -362,8 +356,6 @@ struct H2HeldBytes {
   /// The sum of `unconsumed` over all live streams, and the part of the connection's window that stays closed because of it.
   var unconsumed = 0
   var closedWindow = 0
-  /// Streams that have part of a shared body to send.
-  var sharingStreams: Int = 0
 
   var total: Int { pendingBytes + otherBytes }
 }

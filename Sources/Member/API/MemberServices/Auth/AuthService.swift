@@ -80,7 +80,7 @@ final class AuthService: Service {
       if !request.users.isEmpty, !call.isFinished, let caller = try? authorizer.credential(of: call),
         !caller.user.isEmpty
       {
-        reply.restrictedAt = request.users.map(auth.restrictedAt(user:))
+        reply.restrictedAt = request.users.map(auth.restrictions.revision(of:))
         reply.caller = caller.user
       }
       call.reply(reply)

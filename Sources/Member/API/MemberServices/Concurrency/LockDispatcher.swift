@@ -47,6 +47,7 @@ final class LockDispatcher {
   private let leases: LeaseRenewals
   private let clients: LeaseClients
   private let store: Store
+  private let hub: WatchHub
   let authorizer: Authorizer
   private let loop: EventLoop
   /// `--max-txn-ops`.
@@ -58,7 +59,8 @@ final class LockDispatcher {
   private var waiting: [Int: LockCall] = [:]
   private var nextToken = 0
   private var granted: GrantedKeys = GrantedKeys()
-  private let searches: LeaderSearches
+  /// Bounded by the calls that wait for them.
+  private var searches: [OldestKeySearch] = []
   /// When to renew the leases that were made for waiting calls, the earliest first. Entries of finished calls are skipped.
   private var renewals: [(due: Instant, token: Int)] = []
   /// Releases that could not be proposed and will be retried. Bounded by `Limits.Lock.pendingReleases`.
@@ -75,12 +77,12 @@ final class LockDispatcher {
     self.leases = leases
     clients = member.leaseClients
     store = member.stateMachine.store
+    hub = member.stateMachine.hub
     self.authorizer = authorizer
     loop = member.loop
     txnOperationLimit = member.settings.maxTxnOps
     self.internalWatches = internalWatches
     queues = WaitQueues(store, internalWatches, loop)
-    searches = LeaderSearches(store, member.status, loop)
   }
 
   // MARK: Lock and Campaign calls
@@ -236,8 +238,17 @@ final class LockDispatcher {
     // This read waits for the read index and checks the right to read the prefix. Its count is not used.
     requests.read(LockRecipe.count(name), for: call) { [self] _, failure in
       if let failure { return done(nil, ResponseHeader(), failure) }
-      searches.find(name) { done($0, $1, nil) }
+      let search = OldestKeySearch(store, name) { [unowned status] in done($0, status.header(), nil) }
+      if !search.step() { searches.append(search) }
     }
+  }
+
+  /// One slice a turn for all searches, round robin.
+  private func stepSearches() {
+    guard !searches.isEmpty else { return }
+    let search = searches.removeFirst()
+    if !search.step() { searches.append(search) }
+    if !searches.isEmpty { loop.post {} }
   }
 
   // MARK: Wait queues
@@ -268,7 +279,10 @@ final class LockDispatcher {
         }
       }
     }
+    stepSearches()
     internalWatches.closeIfUnused()
+    // The next turn must not wait for an event if the calls above began reads or watches.
+    if hub.hasCatchingUp { loop.post {} }
   }
 
   /// Fails the waiting calls whose user may no longer take their lock, and removes their keys.

@@ -12,8 +12,7 @@ final class OldestKeySearch {
   private let prefix: Bytes
   private let end: Bytes
   private let done: (KeyValue?) -> Void
-  /// No step makes progress while this is pending.
-  let wait: DiskWait = DiskWait()
+  private let wait: DiskWait = DiskWait()
   /// Where the next slice begins.
   private var next: Bytes?
   private var oldest: (key: Bytes, created: Int64)?
@@ -31,7 +30,7 @@ final class OldestKeySearch {
   func step() -> Bool {
     guard let from = next else { return true }
     if wait.isPending { return false }
-    next = store.forEachKey(from: from, before: end, count: Limits.Lock.keysPerStep) { key, created in
+    next = store.forEachKey(from: from, before: end, count: Limits.Lock.keysPerTurn) { key, created in
       if oldest.map({ created < $0.created }) ?? true { oldest = (Bytes(key), created) }
     }
     if next != nil { return false }

@@ -30,7 +30,6 @@ final class WaitQueues {
   private var scanning: [Key] = []
   /// Keys in all queues. Bounded by `Limits.Lock.queuedKeys` whenever a queue opens.
   private var keyCount = 0
-  private lazy var scans: DeferredWork = DeferredWork(loop) { [unowned self] in scan() }
 
   init(_ store: Store, _ internalWatches: InternalWatches, _ loop: EventLoop) {
     self.store = store
@@ -91,7 +90,7 @@ final class WaitQueues {
   /// Scans a slice of keys, then gives `notify` the waiters whose turn has come or whose key is lost. Call it after the events of
   /// a turn were delivered.
   func settle(_ notify: (WaitQueue.Notice) -> Void) {
-    if !scanning.isEmpty, scan() { scans.wake() }
+    if !scanning.isEmpty { scan() }
     guard !changed.isEmpty else { return }
     for name in exchange(&changed, with: []) {
       guard let opened = open[name] else { continue }
@@ -100,9 +99,9 @@ final class WaitQueues {
     }
   }
 
-  /// Scans queues one after the other, up to the keys of one step. Returns true if more are left.
-  private func scan() -> Bool {
-    let last = keyCount + Limits.Lock.keysPerStep
+  /// Scans queues one after the other, up to the number of keys that a turn may scan.
+  private func scan() {
+    let last = keyCount + Limits.Lock.keysPerTurn
     var done = 0
     while done < scanning.count, keyCount < last, let opened = open[scanning[done]] {
       if scan(opened) { break }
@@ -112,7 +111,7 @@ final class WaitQueues {
     // This queue was closed before its scan ended.
     if done < scanning.count, open[scanning[done]] == nil { done += 1 }
     scanning.removeFirst(done)
-    return !scanning.isEmpty
+    if !scanning.isEmpty { loop.post {} }
   }
 
   /// Scans one slice; true if there is more.
@@ -120,7 +119,7 @@ final class WaitQueues {
     guard let from = opened.queue.unscanned else { return false }
     var next: Bytes?
     update(opened) { queue in
-      next = store.forEachKey(from: from.bytes, before: opened.end, count: Limits.Lock.keysPerStep) {
+      next = store.forEachKey(from: from.bytes, before: opened.end, count: Limits.Lock.keysPerTurn) {
         queue.found(Bytes($0), created: $1)
       }
       queue.scanned(to: next)

@@ -23,7 +23,6 @@ final class LeaseService: Service {
   private let authorizer: Authorizer
   private let loop: EventLoop
   private let longWork: LongWork
-  private let postponed: PostponedReplies
   private let renewsAtOnce: Bool
 
   init(
@@ -41,7 +40,6 @@ final class LeaseService: Service {
     self.authorizer = authorizer
     loop = member.loop
     longWork = member.longWork
-    postponed = PostponedReplies(member.loop)
     renewsAtOnce = member.settings.renewsAtOnce
   }
 
@@ -117,9 +115,9 @@ final class LeaseService: Service {
   /// As etcd 3.4: etcdserver/v3_server.go, LeaseTimeToLive.
   private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall, again: @escaping () -> Void) {
     if proposer.canAskLeader {
-      return proposer.timeToLive(
-        request, stateMachine, failed: again, schedule: { [unowned self] in postponed.run(for: call, $0) },
-        { [unowned self] in reply($0, to: request, call) })
+      return proposer.timeToLive(request, stateMachine, failed: again) { [unowned self] in
+        reply($0, to: request, call)
+      }
     }
     let forwarded: Bytes = LeaseInternalRequest(leaseTimeToLiveRequest: request).encoded()
     attempts.leader.call(LeaderPost(path: "/leases/internal", body: forwarded)) { [unowned self] outcome in
@@ -152,9 +150,7 @@ final class LeaseService: Service {
     }
     proposer.awaitReadIndex { [unowned self] failure in
       if let failure { return call.fail(failure) }
-      postponed.run(for: call) { [unowned self] in
-        do throws(RPCStatus) { try listApplied(call) } catch { call.fail(error) }
-      }
+      do throws(RPCStatus) { if !call.isFinished { try listApplied(call) } } catch { call.fail(error) }
     }
   }
 

@@ -8,7 +8,7 @@ import EtcdStateMachine
 import EtcdTelemetry
 import EtcdWire
 
-/// Computes HashKV hashes, one after another, as a deferred job.
+/// Computes HashKV hashes, a slice a turn and one after another: each slice is as much work as a turn can take.
 package final class HashQueue {
   private struct Task {
     let computation: HashComputation
@@ -27,8 +27,6 @@ package final class HashQueue {
   private let metrics: Metrics
   /// Bounded by the calls that wait.
   private var tasks: [Task] = []
-  private var isStopped: Bool = false
-  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   package init(_ member: MemberContext) {
     store = member.stateMachine.store
@@ -69,20 +67,14 @@ package final class HashQueue {
         Task(
           computation: computation, began: loop.now, isForClient: forClient, isCancelled: isCancelled,
           done: done))
-      work.wake()
     } catch { done(.failure(error)) }
   }
 
-  /// Continues a hash that has waited for the disk or for a deletion. Call it in each turn.
-  package func resume() { if !tasks.isEmpty { work.wake() } }
-
-  /// Reads no further row: the member may be stopping because its store is damaged.
-  package func stop() { isStopped = true }
-
-  private func step() -> Bool {
-    guard !isStopped, let task: Task = tasks.first else { return false }
+  /// Computes one slice.
+  package func step() {
+    guard let task = tasks.first else { return }
     if step(task) { tasks.removeFirst() }
-    return tasks.first?.computation.isBlocked == false
+    if tasks.first?.computation.isWaitingForDisk == false { loop.post {} }
   }
 
   /// Returns true once the task is over.
@@ -90,7 +82,7 @@ package final class HashQueue {
     if task.isCancelled() { return true }
     do throws(RPCStatus) {
       let damagedReads: Int = store.damagedReads
-      let result: KVHash? = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerStep)
+      let result: KVHash? = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerTurn)
       if task.isForClient { try store.requireIntactReads(since: damagedReads) }
       guard let hash: KVHash = result else { return false }
       metrics.hashAtRevision.observe(loop.now - task.began)

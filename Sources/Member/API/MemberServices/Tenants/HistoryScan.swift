@@ -35,7 +35,7 @@ struct HistoryScan {
   mutating func step() {
     guard !wait.isPending, next.main <= store.completeRevision else { return }
     let (changes, end) = readChanges()
-    var budget = Limits.Ledger.sliceRows
+    var budget = Limits.Trimming.sliceRows
     var stop: Revision?
     // After a missing row, the loop only requests further ones, so that they are fetched together.
     for (row, key) in changes {
@@ -55,7 +55,7 @@ struct HistoryScan {
   /// One slice of overwrites and deletions, and the row to continue at.
   private func readChanges() -> ([(Revision, Bytes)], Revision) {
     var changes: [(Revision, Bytes)] = []
-    var budget = Limits.Ledger.sliceRows
+    var budget = Limits.Trimming.sliceRows
     var end: Revision?
     let missing = store.scanSizes(from: next, through: store.completeRevision, wait) {
       row, key, size, isCreate in

@@ -14,18 +14,10 @@ import EtcdWire
 package final class HistoryTrimmer {
   /// Called after each compaction with its revision, and the prefixes of the tenants that had not compacted that far.
   package var onTrim: (Int64, [Bytes]) -> Void = { _, _ in }
-  /// Called when a plan is made or has to wait, so that the writes that wait for space learn of it before the store changes again.
-  package var onRest: () -> Void = {}
   private let member: MemberContext
   private let usage: TenantUsage
   private unowned let storage: any StoreMaintenance
   private var scan: HistoryScan?
-  private lazy var planning: DeferredWork = DeferredWork(member.loop) { [unowned self] in
-    guard !member.status.isStopping else { return false }
-    if let quota = state.quota.limitBytes, prepare(quota: quota), plan(quota: quota) { return true }
-    onRest()
-    return false
-  }
   /// The store's size reflects the compaction at this revision.
   private var settledRevision: Int64?
   /// Set while a proposal or a commit is awaited, and after a failure.
@@ -66,37 +58,28 @@ package final class HistoryTrimmer {
     guard exhaustedRevision != store.currentRevision, !state.alarms.isActive(.nospace) else { return false }
     if lastSearch?.hasTenants == false { lastSearch = nil }
     guard hasTenants() else { return false }
-    if neededBytes == 0 { planning.wake() }
+    if neededBytes == 0 { member.loop.post {} }
     neededBytes = max(neededBytes, Int64(cost))
     return true
   }
 
   /// Call it in every turn of the loop.
   package func step() {
-    if let quota = state.quota.limitBytes, prepare(quota: quota) { planning.wake() }
-  }
-
-  /// Does what must precede a plan. Returns true if one is due now.
-  private func prepare(quota: Int64) -> Bool {
+    guard let quota = state.quota.limitBytes else { return }
     let size = state.sizeBytes + neededBytes
     let percent = member.status.isLeader ? Limits.Trimming.leaderPercent : Limits.Trimming.followerPercent
     if exchange(&state.hasNewWrite, with: false) { isWanted = true }
     let isNearlyFull =
       size >= quota / 100 * percent
       || !state.quota.hasSpaceAgain(sizeBytes: size) && state.alarms.isActive(.nospace)
-    guard isNearlyFull, hasTenants() else {
-      decided(isExhausted: false)
-      return false
-    }
-    guard isWanted else { return false }
+    guard isNearlyFull, hasTenants() else { return decided(isExhausted: false) }
+    guard isWanted else { return }
     if store.isCompacting {
       // One tenant's slow reader must not stop the writes of all.
       if store.nextCompaction != nil, !state.quota.hasSpaceAgain(sizeBytes: size) { store.overridePins() }
     } else if now >= pausedUntil ?? now {
-      if settledRevision == store.compactRevision { return true }
-      settle()
+      settledRevision == store.compactRevision ? plan(size: size, quota: quota) : settle()
     }
-    return false
   }
 
   /// Removed rows count against the quota until their removal is committed.
@@ -109,9 +92,7 @@ package final class HistoryTrimmer {
     }
   }
 
-  /// Returns true if the scan can continue at once.
-  private func plan(quota: Int64) -> Bool {
-    let size = state.sizeBytes + neededBytes
+  private func plan(size: Int64, quota: Int64) {
     let excess = size - quota / 100 * Limits.Trimming.goalPercent
     // An alarm ends only well below the quota.
     let isBlocked = state.alarms.isActive(.nospace) && !state.quota.hasSpaceAgain(sizeBytes: size)
@@ -119,17 +100,17 @@ package final class HistoryTrimmer {
     let allowed = max(free, quota / 100 * Limits.Trimming.leastPercent)
     if scan?.isValid != true { scan = HistoryScan(store, resolutionBytes: max(quota, size) / 1_000) }
     scan?.step()
-    guard let scan else { return false }
+    guard let scan else { return }
     guard scan.isComplete || scan.bytes >= max(allowed, 2 * excess) else {
-      return !scan.wait.isPending && !store.isDeleting
+      if !scan.wait.isPending, !store.isDeleting { member.loop.post {} }
+      return
     }
     let target = scan.bytes >= allowed ? scan.revision(freeing: min(excess, scan.bytes / 2)) : nil
     decided(isExhausted: target == nil && free <= 0)
-    guard let target else { return false }
+    guard let target else { return }
     // The write still needs the space if this compaction waits for a slow reader, or frees too little.
     isWanted = true
     compact(at: target)
-    return false
   }
 
   private func decided(isExhausted: Bool) {
@@ -155,6 +136,6 @@ package final class HistoryTrimmer {
 
   private func resume() {
     pausedUntil = nil
-    planning.wake()
+    member.loop.post {}
   }
 }

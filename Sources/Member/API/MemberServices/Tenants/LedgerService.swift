@@ -102,7 +102,9 @@ package final class LedgerService {
     case .unrestricted: return
     case .refused(let status): throw status
     case .limited(_, let write):
-      guard write.containsKey(withPrefix: prefix)
+      guard
+        write.contains(key: prefix, rangeEnd: [])
+          || write.keyRanges.contains(where: { $0.key.starts(with: prefix) })
       else { throw .permissionDenied }
     }
   }

@@ -13,6 +13,8 @@ extension Limits {
     static var leastPercent: Int64 { 1 }
     /// The revisions and the header of a stored row.
     static var rowOverheadBytes: Int { 48 }
+    /// Rows read in one slice: about a millisecond, and more than a turn usually writes.
+    static var sliceRows: Int { 1_024 }
     /// The pause after a failed compaction, and between two searches for tenants.
     static var retryTime: TimeSpan { .seconds(1) }
     /// Writes that wait for space, by their cost. Further ones are refused as too many requests.

@@ -29,7 +29,7 @@ final class TenantUsage {
   private var timers: [Timer] = []
   /// Bounded by `Limits.Ledger.openRequests`.
   private var waiting: [Query] = []
-  private lazy var job: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
+  private var isStepPosted: Bool = false
 
   init(_ member: MemberContext) { (state, loop) = (member.stateMachine, member.loop) }
 
@@ -55,14 +55,14 @@ final class TenantUsage {
       Query(
         accounts: zip(accounts, leaseTags).map { ($0, $1) }, keys: keys, revision: state.store.currentRevision,
         deadline: loop.now + Limits.Ledger.waitTime, done: done))
-    job.wake()
+    postStep()
   }
 
   private func start() -> UsageMeter {
     let meter = UsageMeter(state.store)
     self.meter = meter
     timers = [
-      Timer(loop, every: Limits.Ledger.followInterval) { [unowned self] in job.wake() },
+      Timer(loop, every: Limits.Ledger.followInterval) { [unowned self] in postStep() },
       Timer(loop, every: Limits.Ledger.configuredTime) { [unowned self] in dropIdleAccounts(now: loop.now) },
     ]
     return meter
@@ -75,28 +75,31 @@ final class TenantUsage {
     }
   }
 
-  private func step() -> Bool {
-    guard let meter else { return false }
+  private func postStep() {
+    if !exchange(&isStepPosted, with: true) { loop.post { [weak self] in self?.step() } }
+  }
+
+  private func step() {
+    isStepPosted = false
+    guard let meter else { return }
     let hasLeases = state.lessor.continueCensus(count: Limits.Ledger.sliceRows)
     let isReadable = !meter.wait.isPending && meter.step() && hasLeases
-    var answeredCount: Int = 0
     for var query in exchange(&waiting, with: []) {
       query.scannedCount += query.accounts[query.scannedCount...].prefix { $0.account.unscanned == nil }.count
       let isDue = query.scannedCount == query.accounts.count || loop.now >= query.deadline
-      let canAnswer: Bool = isDue && isReadable && meter.revision >= query.revision
-      if canAnswer, answeredCount < Limits.Ledger.sliceRows {
-        answeredCount += 1 + query.accounts.count + query.keys.count
+      if isDue, isReadable, meter.revision >= query.revision {
         answer(query, at: meter.revision)
-      } else if !canAnswer, loop.now >= query.deadline + .seconds(1) {
+      } else if loop.now >= query.deadline + .seconds(1) {
         query.done(.failure(.timeout))
       } else {
         waiting.append(query)
       }
     }
-    if answeredCount >= Limits.Ledger.sliceRows { job.wake() }
-    guard meter.wait.isPending else { return meter.hasWork || !hasLeases }
-    meter.wait.whenOver { [weak self] in self?.job.wake() }
-    return false
+    if meter.wait.isPending {
+      meter.wait.whenOver { [weak self] in self?.postStep() }
+    } else if meter.hasWork || !hasLeases {
+      postStep()
+    }
   }
 
   private func answer(_ query: Query, at revision: Int64) {
@@ -135,10 +138,7 @@ final class TenantUsage {
     }
     let reply = reply + sizes.bytes
     if keys.isEmpty { return done(.success(reply)) }
-    let resume: () -> Bool = { [self, keys] in
-      appendSizes(of: keys, at: revision, generation: generation, to: reply, done)
-      return false
-    }
-    wait.isPending ? wait.whenOver { [loop] in loop.deferSteps(resume) } : loop.deferSteps(resume)
+    let resume = { [self] in appendSizes(of: keys, at: revision, generation: generation, to: reply, done) }
+    wait.isPending ? wait.whenOver { [loop] in loop.post(resume) } : loop.post(resume)
   }
 }

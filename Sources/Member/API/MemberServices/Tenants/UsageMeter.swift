@@ -24,7 +24,7 @@ final class UsageMeter {
   private(set) var accounts: PrefixAccounts = PrefixAccounts()
   private(set) var revision: Int64
   /// While the meter advances: the next row to count, and the revision at which it stops.
-  private var pass: (next: Revision, goal: Int64)?
+  private var pass: (next: Revision, goal: Int64, slices: Int)?
   /// The value sizes that one transaction has put so far. It may change a key twice, which the index does not reveal.
   private var puts: (main: Int64, sizes: [Key: Int]) = (0, [:])
   /// The accounts whose scans take turns, so that a large prefix does not delay small ones.
@@ -126,9 +126,9 @@ final class UsageMeter {
   // MARK: Changes
 
   private func follow() {
-    let (start, goal) = pass ?? (Revision(main: revision + 1), store.completeRevision)
+    let (start, goal, slices) = pass ?? (Revision(main: revision + 1), store.completeRevision, 0)
     guard goal > revision else { return }
-    var budget = Limits.Ledger.sliceRows
+    var budget = min(Limits.Ledger.sliceRows + 8 * slices, Limits.Ledger.longestSliceRows)
     var (changes, next) = readChanges(from: start, through: goal, budget: budget)
     var isStopped = false
     for change in changes {
@@ -142,7 +142,7 @@ final class UsageMeter {
       }
       if wait.requestedBytes >= Limits.DiskReads.aheadBytes { budget = 0 }
     }
-    if let next { pass = (next, goal) } else { arrive(at: goal) }
+    if let next { pass = (next, goal, slices + 1) } else { arrive(at: goal) }
   }
 
   /// One slice of the changes under measured prefixes, and the row to continue at.

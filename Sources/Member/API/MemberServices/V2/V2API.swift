@@ -14,8 +14,6 @@ import EtcdWire
 /// As etcd 3.4: etcdserver/api/v2http.
 package final class V2API: V2KeyServer {
   let member: MemberContext
-  package let loop: EventLoop
-  let stateMachine: StateMachine
   let appendStats: AppendStats
   let log: Log
   unowned let members: any ClusterChanges
@@ -26,7 +24,7 @@ package final class V2API: V2KeyServer {
   // Lazy: each of these refers back to this object.
   private(set) lazy var watches: V2Watches = V2Watches(self)
   private lazy var watchReview: V2WatchReview = V2WatchReview(self)
-  private(set) lazy var listings: V2Listings = V2Listings(self)
+  private lazy var listings: V2Listings = V2Listings(self)
   private(set) lazy var auth: V2AuthStore = V2AuthStore(
     self, v3Authorizer.passwords, log: member.log.named("etcdserver/auth"))
 
@@ -36,8 +34,6 @@ package final class V2API: V2KeyServer {
     _ v3Authorizer: Authorizer, _ appendStats: AppendStats
   ) {
     self.member = member
-    loop = member.loop
-    stateMachine = member.stateMachine
     self.appendStats = appendStats
     log = member.log.named("etcdserver/api/v2http")
     self.members = members
@@ -45,10 +41,11 @@ package final class V2API: V2KeyServer {
     self.v3Authorizer = v3Authorizer
   }
 
-  package var tree: V2Store { stateMachine.v2 }
+  package var loop: EventLoop { member.loop }
+  package var tree: V2Store { member.stateMachine.v2 }
   package var clusterID: ClusterID { member.status.clusterID }
   var authorizer: V2Authorizer { V2Authorizer(api: self, passwords: v3Authorizer) }
-  var keys: V2Keys { V2Keys(self, watches, listings) }
+  var keys: V2Keys { V2Keys(self, watches) }
 
   // MARK: Pages
 
@@ -97,18 +94,19 @@ package final class V2API: V2KeyServer {
     }
   }
 
-  /// Begins to send the events of this turn, and to end the watches that have lost their permission.
+  /// Sends the events of this turn, after ending the watches that have lost their permission.
   package func deliverEvents() {
     watchReview.reviewIfUsersChanged()
     watches.deliver()
   }
 
-  package func review(watch call: V2Call) { watchReview.review(call) }
+  package func readLarge(_ request: V2Request, _ call: V2Call, began: Instant) {
+    listings.read(request, call, began)
+  }
 
   /// Executes a request: a plain read at once, a read with `quorum` after a read index, any other through the log.
   package func execute(
-    _ request: V2Request, isLarge: ((V2Listing) -> Void)? = nil,
-    _ done: @escaping (Result<V2Event, V2Error>) -> Void
+    _ request: V2Request, isLarge: (() -> Void)? = nil, _ done: @escaping (Result<V2Event, V2Error>) -> Void
   ) {
     if request.method == "GET" || request.method == "HEAD" { return read(request, isLarge: isLarge, done) }
     if request.method == "QGET" {

@@ -17,7 +17,7 @@ struct PendingRevocations {
 }
 
 extension Lessor {
-  /// Expired leases to revoke now. It is cheap if nothing has expired.
+  /// Expired leases to revoke now. Call it on every turn of the loop: it is cheap if nothing has expired.
   ///
   /// The list is short however many leases expire at once: see `Limits.Lease.pendingRevokeCost`. The next ones follow
   /// when `revokeEnded` has reported these. etcd 3.4 revokes 1,000 a second: lessor.revokeExpiredLeases.
@@ -25,7 +25,7 @@ extension Lessor {
     queueOlderLeases()
     let now: Instant = leaseTime(now)
     var result: [LeaseID] = []
-    for _ in 0..<Limits.Lease.deadlinesPerStep {
+    for _ in 0..<Limits.Lease.deadlinesPerTurn {
       guard !revoking.isFull, let due: Due = expiries.first, due.at <= now else { break }
       guard let lease = leases[due.id], lease.queuedAt == due.at, let expiry = expiry(of: lease) else {
         expiries.pop()

@@ -204,7 +204,7 @@ package final class Lessor {
 
   /// Queues a slice of the leases from before the promotion.
   func queueOlderLeases() {
-    var left: Int = Limits.Lease.deadlinesPerStep
+    var left: Int = Limits.Lease.deadlinesPerTurn
     while left > 0, let part: Int = promotion.unqueued.popFirst() {
       let ids: [LeaseID] = leases.parts[part].compactMap { $1.promotion == promotion.number ? nil : $0 }
       for id in ids { setExpiry(of: id, from: promotion.start, now: promotion.at) }

@@ -5,13 +5,7 @@ import EtcdWire
 // Checks whether a request is allowed. As etcd 3.4: auth/store.go, isOpPermitted and IsAdminPermitted.
 
 extension AuthStore {
-  enum Access {
-    case read, write
-
-    func isAllowed(by permission: Permission) -> Bool {
-      self == .read ? permission.allowsReading : permission.allowsWriting
-    }
-  }
+  enum Access { case read, write }
 
   package func checkRead(_ caller: Credential, key: Bytes, rangeEnd: Bytes) throws(RPCStatus) {
     try check(caller, .read, key: key, rangeEnd: rangeEnd)
@@ -71,8 +65,8 @@ extension AuthStore {
     if isAdmin(caller) { return }
     var next: Bytes? = store.firstKey(of: id, from: [])
     guard next != nil, let permissions = try permissions(of: caller) else { return }
-    let intervals: PermittedKeys = access == .read ? permissions.read : permissions.write
-    if intervals.hasPartWithEverything { return }
+    let intervals: KeyIntervals = access == .read ? permissions.read : permissions.write
+    if intervals.holdsEverything { return }
     // One key for each permitted range, however many keys the lease has.
     while let key: Bytes = next {
       guard let interval = intervals.interval(of: key) else { throw .permissionDenied }

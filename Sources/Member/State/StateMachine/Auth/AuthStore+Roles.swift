@@ -9,7 +9,7 @@ extension AuthStore {
   func addRole(_ request: AuthRoleAddRequest) throws(RPCStatus) -> AuthRoleAddResponse {
     if request.name.isEmpty { throw .roleEmpty }
     if roles[Key(request.name)] != nil { throw .roleExists }
-    put(Role(AuthRole(name: request.name.bytes), changedAt: revision + 1))
+    put(AuthRole(name: request.name.bytes))
     advance()
     return AuthRoleAddResponse()
   }
@@ -20,18 +20,22 @@ extension AuthStore {
     let key = Key(request.role)
     guard roles.removeValue(forKey: key) != nil else { throw .roleNotFound }
     backend.delete(.authRoles, key.bytes)
-    let restricted: [Key] = users(withRole: key)
-    for name in restricted {
-      if var record = users[name]?.record, record.removeRole(request.role) { put(record) }
-      removeHolder(name, of: request.role)
+    let restricted: [Key] = holders(of: request.role)
+    for user in users.values {
+      var record = user.record
+      if record.removeRole(request.role) { put(record) }
     }
-    advance(restricting: restricted.map(AccessLoss.user))
+    advance(restricting: restricted)
     return AuthRoleDeleteResponse()
+  }
+
+  private func holders(of role: String) -> [Key] {
+    users.compactMap { $0.value.record.hasRole(role) ? $0.key : nil }
   }
 
   func role(_ request: AuthRoleGetRequest) throws(RPCStatus) -> AuthRoleGetResponse {
     guard let role = roles[Key(request.role)] else { throw .roleNotFound }
-    return AuthRoleGetResponse(perm: role.record.keyPermission)
+    return AuthRoleGetResponse(perm: role.keyPermission)
   }
 
   func listRoles() -> AuthRoleListResponse {
@@ -46,33 +50,31 @@ extension AuthStore {
     _ request: AuthRoleGrantPermissionRequest
   ) throws(RPCStatus) -> AuthRoleGrantPermissionResponse {
     let permission: Permission = try request.validPermission()
-    guard let role = roles[Key(request.name)] else { throw .roleNotFound }
-    let places: [Int] = role.places(ofKey: permission.key)
+    guard var role = roles[Key(request.name)] else { throw .roleNotFound }
+    let first = role.keyPermission.firstIndex { $0.key == permission.key }
     var takesAway: Bool = false
-    if let first = places.first, role.record.keyPermission[first].rangeEnd == permission.rangeEnd {
-      let former: Permission.Kind = role.record.keyPermission[first].permType
-      takesAway = permission.permType != former && permission.permType != .readwrite
-      role.replace(first..<first + 1, with: permission)
+    if let first, role.keyPermission[first].rangeEnd == permission.rangeEnd {
+      takesAway = permission.permType != role.keyPermission[first].permType && permission.permType != .readwrite
+      role.keyPermission[first].permType = permission.permType
     } else {
-      let behind: Int = role.place(behindKey: permission.key)
-      role.replace(behind..<behind, with: permission)
+      // Insert it behind the permissions with the same key.
+      let place = role.keyPermission.firstIndex { compareBytes($0.key, permission.key) > 0 }
+      role.keyPermission.insert(permission, at: place ?? role.keyPermission.count)
     }
     put(role)
-    advance(restricting: takesAway ? [.role(Key(request.name))] : [])
+    advance(restricting: takesAway ? holders(of: request.name) : [])
     return AuthRoleGrantPermissionResponse()
   }
 
   func revokePermission(
     _ request: AuthRoleRevokePermissionRequest
   ) throws(RPCStatus) -> AuthRoleRevokePermissionResponse {
-    guard let role = roles[Key(request.role)] else { throw .roleNotFound }
-    let places: [Int] = role.places(ofKey: request.key).filter {
-      role.record.keyPermission[$0].rangeEnd == request.rangeEnd
-    }
-    if places.isEmpty { throw .permissionNotGranted }
-    for place in places.reversed() { role.replace(place..<place + 1, with: nil) }
+    guard var role = roles[Key(request.role)] else { throw .roleNotFound }
+    let before = role.keyPermission.count
+    role.keyPermission.removeAll { $0.key == request.key && $0.rangeEnd == request.rangeEnd }
+    if role.keyPermission.count == before { throw .permissionNotGranted }
     put(role)
-    advance(restricting: [.role(Key(request.role))])
+    advance(restricting: holders(of: request.role))
     return AuthRoleRevokePermissionResponse()
   }
 }

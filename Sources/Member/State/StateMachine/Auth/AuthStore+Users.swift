@@ -20,10 +20,9 @@ extension AuthStore {
   func deleteUser(_ request: AuthUserDeleteRequest) throws(RPCStatus) -> AuthUserDeleteResponse {
     if isEnabled, request.name == Self.root { throw .invalidAuthManagement }
     let key = Key(request.name)
-    guard let user = users.removeValue(forKey: key) else { throw .userNotFound }
-    for role in user.record.roles { removeHolder(key, of: role) }
+    guard users.removeValue(forKey: key) != nil else { throw .userNotFound }
     backend.delete(.authUsers, key.bytes)
-    advance(restricting: [.user(key)])
+    advance(restricting: [key])
     tokens.forget(user: request.name)
     return AuthUserDeleteResponse()
   }
@@ -33,14 +32,14 @@ extension AuthStore {
   {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     record.password = hash(request.password, request.hashedPassword)
-    putWithNewPassword(record, restricting: [.user(Key(request.name))])
+    putWithNewPassword(record, restricting: [Key(request.name)])
     tokens.forget(user: request.name)
     return AuthUserChangePasswordResponse()
   }
 
-  private func putWithNewPassword(_ record: AuthUser, restricting losses: [AccessLoss] = []) {
+  private func putWithNewPassword(_ record: AuthUser, restricting restricted: [Key] = []) {
     put(record)
-    advance(restricting: losses)
+    advance(restricting: restricted)
     users[Key(record.name)]?.passwordSetAt = revision
   }
 
@@ -72,8 +71,7 @@ extension AuthStore {
     record.roles.append(request.role)
     record.roles.sort(by: precedes)
     put(record)
-    addHolder(Key(request.user), of: request.role)
-    advance(restricting: request.role == Self.root ? [.newRoot(Key(request.user))] : [])
+    advance()
     return AuthUserGrantRoleResponse()
   }
 
@@ -82,8 +80,7 @@ extension AuthStore {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     guard record.removeRole(request.role) else { throw .roleNotGranted }
     put(record)
-    removeHolder(Key(request.name), of: request.role)
-    advance(restricting: [.user(Key(request.name))])
+    advance(restricting: [Key(request.name)])
     return AuthUserRevokeRoleResponse()
   }
 }

@@ -7,42 +7,32 @@ import EtcdWire
 /// `authRoles`.
 ///
 /// Everything is held in memory and written through. The permissions of a user are computed on the first request and
-/// cached until that user or one of its roles changes. As etcd 3.4: auth/store.go.
+/// cached until users or roles change. As etcd 3.4: auth/store.go.
 package final class AuthStore {
   package static let root = "root"
   package static let enabledKey: Bytes = "authEnabled".bytes
   private static let revisionKey = "authRevision".bytes
 
   struct User {
-    var record: AuthUser { didSet { isRoot = record.hasRole(AuthStore.root) } }
-    private(set) var isRoot: Bool
-    /// An upper bound on the revision of the last change of the record. Not replicated.
-    var changedAt: UInt64
-    /// Nil until a request needs them.
-    var permissions: Permissions?
+    var record: AuthUser
+    /// Valid while `builtAt` is the store's `generation`.
+    var permissions = Permissions()
+    var builtAt: UInt64 = 0
     /// The revision at which this member saw the user being added; 0 for one that was read from the store. Not replicated.
     var addedAt: UInt64 = 0
     /// A snapshot with this revision replaced entries that may have deleted the user and added another one of that name. Not replicated.
     var uncertainBefore: UInt64 = 0
     /// The revision at which this member saw the password being set; 0 for one that was read from the store. Not replicated.
     var passwordSetAt: UInt64 = 0
+    var isRoot: Bool { record.roles.contains(AuthStore.root) }
     /// The user signs in by certificate only.
     var hasNoPassword: Bool { record.options?.noPassword ?? false }
-
-    init(_ record: AuthUser, changedAt: UInt64, addedAt: UInt64 = 0) {
-      self.record = record
-      isRoot = record.hasRole(AuthStore.root)
-      self.changedAt = changedAt
-      self.addedAt = addedAt
-    }
   }
 
   /// The combined permissions of all roles of a user.
   struct Permissions {
-    let read: PermittedKeys
-    let write: PermittedKeys
-    /// The last revision at which they are known to be valid.
-    var checkedAt: UInt64
+    var read = KeyIntervals()
+    var write = KeyIntervals()
     /// Built when a request first needs one.
     var trees: [Access: PermissionTree] = [:]
   }
@@ -58,12 +48,9 @@ package final class AuthStore {
   private(set) var initialRevision: UInt64 = 0
   /// By name. Names compare as bytes: `String` would treat two spellings of one accent as equal.
   var users: [Key: User] = [:]
-  var roles: [Key: Role] = [:]
-  /// For each role, its users, and the revision at which this member saw the grant; 0 for one that was read from the store.
-  private(set) var holders: [Key: [Key: UInt64]] = [:]
+  var roles: [Key: AuthRole] = [:]
   package var tokens: SimpleTokens
-  private var restrictions: UserRestrictions = UserRestrictions(allAt: 0)
-  private var observers: [(AccessLoss) -> Void] = []
+  package private(set) var restrictions: UserRestrictions = UserRestrictions(allAt: 0)
   /// Set for the replay of a backup, which has only the entries that `PermissionTree` has allowed, or that a member without it has applied.
   package var trustsEmptyRanges: Bool = false
   let tokenKind: TokenKind
@@ -118,22 +105,20 @@ package final class AuthStore {
       revision = row.reduce(0) { $0 << 8 | UInt64($1) }
     }
     users = [:]
-    holders = [:]
     for row in backend.pairs(.authUsers) {
       guard let record = try? AuthUser(decoding: row.value) else {
         damaged("user row \(hex(row.key)) cannot be read")
       }
-      users[Key(row.key)] = User(record, changedAt: revision)
-      for role in record.roles { holders[Key(role), default: [:]][Key(row.key)] = 0 }
+      users[Key(row.key)] = User(record: record)
     }
     roles = [:]
     for row in backend.pairs(.authRoles) {
       guard let role = try? AuthRole(decoding: row.value) else {
         damaged("role row \(hex(row.key)) cannot be read")
       }
-      roles[Key(row.key)] = Role(role, changedAt: revision)
+      roles[Key(row.key)] = role
     }
-    note(.everybody)
+    restrictions = UserRestrictions(allAt: revision)
     noteChange()
   }
 
@@ -145,7 +130,7 @@ package final class AuthStore {
     guard user.isRoot else { throw .rootRoleNotGranted }
     backend.put(.auth, Self.enabledKey, [1])
     isEnabled = true
-    note(.everybody)
+    restrictions = UserRestrictions(allAt: revision)
     generation &+= 1
   }
 
@@ -154,15 +139,18 @@ package final class AuthStore {
     backend.put(.auth, Self.enabledKey, [0])
     isEnabled = false
     tokens.removeAll()
-    advance(restricting: [.everybody])
+    advance()
+    restrictions = UserRestrictions(allAt: revision)
   }
 
   // MARK: Changes
 
-  /// Users or roles have changed. Earlier credentials become outdated.
-  func advance(restricting losses: [AccessLoss] = []) {
+  /// Users or roles have changed. Earlier credentials become outdated, and permissions are computed again.
+  ///
+  /// - Parameter restricted: the users who may have lost their password or a permission.
+  func advance(restricting restricted: [Key] = []) {
     revision += 1
-    losses.forEach(note)
+    for user in restricted { restrictions.note(user, at: revision) }
     noteChange()
     backend.put(.auth, Self.revisionKey, MetaKey.encode(revision))
   }
@@ -173,66 +161,21 @@ package final class AuthStore {
     generation &+= 1
   }
 
-  /// Call `advance` after it.
   func put(_ record: AuthUser) {
     let key = Key(record.name)
-    users[key, default: User(record, changedAt: revision + 1, addedAt: revision + 1)].record = record
-    users[key]?.changedAt = revision + 1
+    users[key, default: User(record: record, addedAt: revision + 1)].record = record
     backend.put(.authUsers, record.name, record.encoded())
   }
 
-  /// Call `advance` after it.
-  func put(_ role: Role) {
-    role.changedAt = revision + 1
-    roles[Key(role.record.name)] = role
-    backend.put(.authRoles, role.record.name, role.row)
-  }
-
-  func addHolder(_ user: Key, of role: String) { holders[Key(role), default: [:]][user] = revision + 1 }
-
-  func removeHolder(_ user: Key, of role: String) {
-    let key = Key(role)
-    holders[key]?[user] = nil
-    if holders[key]?.isEmpty == true { holders[key] = nil }
-  }
-
-  // MARK: Whom changes concern
-
-  /// `observer` is told of every change that can end a caller's access. That happens in the middle of the change, so it may only take a note.
-  package func observeLosses(_ observer: @escaping (AccessLoss) -> Void) { observers.append(observer) }
-
-  private func note(_ loss: AccessLoss) {
-    switch loss {
-    case .user(let name): restrictions.note(name, at: revision)
-    case .role(let name): roles[name]?.restrictedAt = revision
-    case .newRoot: break
-    case .everybody: restrictions = UserRestrictions(allAt: revision)
-    }
-    for observer in observers { observer(loss) }
-  }
-
-  package func users(withRole role: Key) -> [Key] { Array((holders[role] ?? [:]).keys) }
-
-  /// An upper bound on the revision at which this user last lost its password or a permission. See `UserRestrictions`.
-  package func restrictedAt(user name: String) -> UInt64 {
-    let key = Key(name)
-    var latest: UInt64 = restrictions.revision(of: name)
-    for role in (users[key]?.record.roles ?? []).map({ Key($0) }) {
-      let restrictedAt: UInt64 = roles[role]?.restrictedAt ?? 0
-      if restrictedAt > holders[role]?[key] ?? 0 { latest = max(latest, restrictedAt) }
-    }
-    return latest
-  }
-
-  /// An upper bound on the revision at which this user or one of its roles last changed.
-  private func changedAt(_ user: User) -> UInt64 {
-    user.record.roles.reduce(user.changedAt) { max($0, roles[Key($1)]?.changedAt ?? 0) }
+  func put(_ role: AuthRole) {
+    roles[Key(role.name)] = role
+    backend.put(.authRoles, role.name, role.encoded())
   }
 
   /// A hash of users, roles and the state.
   package var digest: UInt64 {
     if hashed.generation != generation {
-      let sum: UInt64 = (users.values.map(\.record.digest) + roles.values.map(\.record.digest)).reduce(0, &+)
+      let sum: UInt64 = (users.values.map(\.record.digest) + roles.values.map(\.digest)).reduce(0, &+)
       hashed = (generation, sum)
     }
     return hashed.sum &+ mixed(Int64(bitPattern: revision), isEnabled ? 1 : 0)
@@ -297,34 +240,41 @@ package final class AuthStore {
 
   /// The permissions of a user, from the cache or computed.
   func permissions(of key: Key, _ user: User) -> Permissions {
-    if let known = user.permissions, known.checkedAt == revision { return known }
-    let unchanged: Permissions? = user.permissions.flatMap { $0.checkedAt >= changedAt(user) ? $0 : nil }
-    var permissions: Permissions = unchanged ?? combined(user.record.roles.compactMap { roles[Key($0)] })
-    permissions.checkedAt = revision
+    if user.builtAt == generation { return user.permissions }
+    let permissions = merged(user.record.roles)
     users[key]?.permissions = permissions
+    users[key]?.builtAt = generation
     return permissions
-  }
-
-  private func combined(_ roles: [Role]) -> Permissions {
-    Permissions(
-      read: PermittedKeys(roles: roles.map { $0.intervals(for: .read) }),
-      write: PermittedKeys(roles: roles.map { $0.intervals(for: .write) }), checkedAt: revision)
   }
 
   /// The tree of a user whose `permissions` have just been looked up.
   func tree(of key: Key, _ access: Access) -> PermissionTree {
     let ordersByEnd: Bool = membership.isAtLeast(.v37)
-    if let tree = users[key]?.permissions?.trees[access], tree.ordersByEnd == ordersByEnd { return tree }
+    if let tree = users[key]?.permissions.trees[access], tree.ordersByEnd == ordersByEnd { return tree }
     let tree = PermissionTree(
-      granted(to: users[key]?.record.roles ?? []).filter(access.isAllowed),
+      granted(to: users[key]?.record.roles ?? []).filter {
+        access == .read ? $0.allowsReading : $0.allowsWriting
+      },
       ordersByEnd: ordersByEnd)
-    users[key]?.permissions?.trees[access] = tree
+    users[key]?.permissions.trees[access] = tree
     return tree
   }
 
   /// The permissions of these roles, as they are stored.
-  func granted(to names: [String]) -> [Permission] {
-    names.flatMap { roles[Key($0)]?.record.keyPermission ?? [] }
+  func granted(to names: [String]) -> [Permission] { names.flatMap { roles[Key($0)]?.keyPermission ?? [] } }
+
+  /// As etcd 3.4: auth/range_perm_cache.go, getMergedPerms.
+  private func merged(_ names: [String]) -> Permissions {
+    var read: [KeyIntervals.Interval] = []
+    var write: [KeyIntervals.Interval] = []
+    for permission in granted(to: names) {
+      guard let interval = KeyIntervals.Interval(key: permission.key, rangeEnd: permission.rangeEnd) else {
+        continue
+      }
+      if permission.allowsReading { read.append(interval) }
+      if permission.allowsWriting { write.append(interval) }
+    }
+    return Permissions(read: KeyIntervals(read), write: KeyIntervals(write))
   }
 }
 

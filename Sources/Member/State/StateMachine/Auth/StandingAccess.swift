@@ -8,7 +8,7 @@ import EtcdWire
 /// back: Go's client keeps one token for the life of a stream, and does not retry a watch that the server cancels.
 package enum StandingAccess: Equatable, Sendable {
   case unrestricted
-  case limited(read: PermittedKeys, write: PermittedKeys)
+  case limited(read: KeyIntervals, write: KeyIntervals)
   case refused(RPCStatus)
 
   /// The error that a new request to read this range would get; nil if it is permitted.
@@ -25,20 +25,10 @@ package enum StandingAccess: Equatable, Sendable {
   package func refusal(toWrite key: Bytes) -> RPCStatus? {
     switch self {
     case .unrestricted: nil
-    case .limited(_, let write): write.contains(key: key, rangeEnd: []) ? nil : .permissionDenied
+    case .limited(_, let write): write.contains(key) ? nil : .permissionDenied
     case .refused(let status): status
     }
   }
-}
-
-/// The callers whose `StandingAccess` a change may have narrowed.
-package enum AccessLoss: Hashable, Sendable {
-  case user(Key)
-  /// The users of this role.
-  case role(Key)
-  /// This user has become root, for whom most proxies may not act.
-  case newRoot(Key)
-  case everybody
 }
 
 extension RPCStatus {

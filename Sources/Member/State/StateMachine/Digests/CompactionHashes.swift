@@ -31,13 +31,13 @@ package final class CompactionHashes {
     if computation == nil, isEnabled() { computation = begin(revision) }
     guard let running = computation else { return pass(revision) }
     do throws(RPCStatus) {
-      guard let hash = try running.step(budgetRows: Limits.Store.hashedRowsPerStep) else { return true }
+      guard let hash = try running.step(budgetRows: Limits.Store.hashedRowsPerTurn) else { return true }
       keep(hash)
     } catch {}  // only an installed snapshot fails it, and that was noticed above
     return pass(revision)
   }
 
-  package var isBlocked: Bool { computation?.isBlocked ?? false }
+  package var isWaitingForDisk: Bool { computation?.isWaitingForDisk ?? false }
 
   /// Call it after a leader's snapshot was installed, before the next compaction is applied. Otherwise that one is not hashed.
   package func noticeSnapshot() {

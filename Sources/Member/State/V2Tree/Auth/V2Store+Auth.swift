@@ -5,8 +5,8 @@ extension V2Store {
   package static let authRoot: String = "/2"
 
   package var isAuthEnabled: Bool {
-    guard let text = value(at: "/2/enabled") else { return false }
-    return text == "true" || (try? JSONValue(parsing: text))?.bool == true
+    guard let text = value(at: Self.authRoot + "/enabled") else { return false }
+    return (try? JSONValue(parsing: text))?.bool ?? false
   }
 
   /// Nil if there is no such user, or it cannot be read. A name such as `../../1/key` must not make a client's key count as a user.

@@ -20,14 +20,15 @@ enum BoltPage {
   static let freeList: UInt16 = 16
 }
 
-extension ByteWriter {
-  mutating func append(u16 value: UInt16) { append(bigEndian: value.byteSwapped) }
-  mutating func append(u32 value: UInt32) { append(bigEndian: value.byteSwapped) }
-  mutating func append(u64 value: UInt64) { append(bigEndian: value.byteSwapped) }
-
-  /// Appends zeros until there are `total` bytes.
-  mutating func pad(to total: Int) {
-    appendUninitialized(total - count).initializeMemory(as: UInt8.self, repeating: 0)
+extension Bytes {
+  mutating func append(u16 value: UInt16) {
+    Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }
+  }
+  mutating func append(u32 value: UInt32) {
+    Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }
+  }
+  mutating func append(u64 value: UInt64) {
+    Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }
   }
 }
 
@@ -59,18 +60,17 @@ extension BoltMeta {
 
   /// The whole page with this meta data.
   func page(number: UInt64) -> Bytes {
-    var meta = ByteWriter()
+    var meta = Bytes()
     meta.append(u32: BoltPage.magic)
     meta.append(u32: BoltPage.version)
     meta.append(u32: pageBytes)
     meta.append(u32: 0)
     for value in [root, sequence, freeList, highWater, transaction] { meta.append(u64: value) }
     meta.append(u64: meta.withUnsafeBytes(fnv1a64))
-    var page = ByteWriter()
+    var page = Bytes()
     appendHeader(to: &page, number, BoltPage.meta, count: 0, overflow: 0)
-    page.append(meta.bytes)
-    page.pad(to: Int(pageBytes))
-    return page.bytes
+    page += meta
+    return page + Bytes(repeating: 0, count: Int(pageBytes) - page.count)
   }
 }
 

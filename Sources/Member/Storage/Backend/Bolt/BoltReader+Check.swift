@@ -4,23 +4,26 @@ extension BoltReader {
   /// Checks the whole file against bbolt's rules, as `etcdctl snapshot status` does first: each page below the
   /// high-water mark is reached once or free, and only branches and leaves are reached. As bbolt 1.3.6: tx.go, check.
   /// If the free list is not stored, unreached pages are free.
-  package func check() throws(BoltError) { try check(onBucket: { _ in }, onPair: { _, _ in }) }
-
-  /// Checks and visits in one pass, since each pass over a large file misses the processor's cache for every pair.
-  package func check(
-    onBucket: (_ name: Bytes) -> Void, onPair: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
-  ) throws(BoltError) {
+  package func check() throws(BoltError) {
     let use = PageUse(highWater: meta.highWater)
-    var marking = BoltWalk(pages, after: nil)
-    marking.onPage = { (number, span) throws(BoltError) in try use.mark(number, span) }
-    var top: BoltWalk = marking
-    _ = try top.tree(meta.root) { _, _, _ in true }
-    for (place, name) in bucketNames.enumerated() {
-      onBucket(name)
-      try scan(place, with: marking) { key, value in
-        onPair(key, value)
+    var roots: [UInt64] = [meta.root]
+    for bucket in bucketNames.indices {
+      if case .page(let number) = root(of: bucket) { roots.append(number) }
+    }
+    for root in roots {
+      var walk = BoltWalk(pages, after: nil)
+      walk.onPage = { (number, span) throws(BoltError) in try use.mark(number, span) }
+      _ = try walk.tree(root) { (flags, _, _) throws(BoltError) in
+        if root != meta.root, flags & BoltPage.bucketFlag != 0 {
+          throw BoltError(page: root, "a bucket inside a bucket")
+        }
         return true
       }
+    }
+    // Inline pages are not counted, but their rules hold as well.
+    for bucket in bucketNames.indices {
+      if case .page = root(of: bucket) { continue }
+      try scan(bucket) { _, _ in true }
     }
     if meta.freeList != BoltPage.noFreeList { try checkFreeList(use) }
     try checkStamp()

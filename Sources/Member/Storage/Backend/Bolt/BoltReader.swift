@@ -46,14 +46,12 @@ package final class BoltReader: Sendable {
     head.withUnsafeBytes(newestMeta).map { Int64(min($0.highWater, 1 << 40)) * Int64($0.pageBytes) }
   }
 
+  func root(of bucket: Int) -> Root { buckets[bucket].root }
+
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`
   /// returns false.
   package func scan(_ bucket: Int, after: Bytes? = nil, _ visit: PairVisitor) throws(BoltError) {
-    try scan(bucket, with: BoltWalk(pages, after: after), visit)
-  }
-
-  func scan(_ bucket: Int, with unused: BoltWalk, _ visit: PairVisitor) throws(BoltError) {
-    var walk: BoltWalk = unused
+    var walk = BoltWalk(pages, after: after)
     switch buckets[bucket].root {
     case .inLine(let offset, let count):
       let image = UnsafeRawBufferPointer(rebasing: file.bytes[offset..<offset + count])

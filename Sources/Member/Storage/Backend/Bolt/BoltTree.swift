@@ -1,14 +1,14 @@
 import EtcdBase
 
 /// Numbers the pages, and collects their bytes in the pass that writes.
-struct BoltOutput: ~Copyable {
+struct BoltOutput {
   let writes: Bool
-  var output: ByteWriter = ByteWriter()
+  var output = Bytes()
   /// Number of the next page. The first two are the meta pages.
   private(set) var next: UInt64 = 2
 
   /// Numbers a page of `bytes` bytes, and writes it if this pass writes. `body` appends the part behind the header.
-  mutating func emit(_ flags: UInt16, count: Int, bytes: Int, _ body: (inout ByteWriter) -> Void) -> UInt64 {
+  mutating func emit(_ flags: UInt16, count: Int, bytes: Int, _ body: (inout Bytes) -> Void) -> UInt64 {
     let number = next
     let span = (bytes + BoltWriter.pageBytes - 1) / BoltWriter.pageBytes
     next += UInt64(span)
@@ -16,12 +16,12 @@ struct BoltOutput: ~Copyable {
     let start = output.count
     appendHeader(to: &output, number, flags, count: count, overflow: span - 1)
     body(&output)
-    output.pad(to: start + span * BoltWriter.pageBytes)
+    output.append(contentsOf: repeatElement(0, count: start + span * BoltWriter.pageBytes - output.count))
     return number
   }
 }
 
-func appendHeader(to page: inout ByteWriter, _ number: UInt64, _ flags: UInt16, count: Int, overflow: Int) {
+func appendHeader(to page: inout Bytes, _ number: UInt64, _ flags: UInt16, count: Int, overflow: Int) {
   page.append(u64: number)
   page.append(u16: flags)
   page.append(u16: UInt16(count))
@@ -29,7 +29,7 @@ func appendHeader(to page: inout ByteWriter, _ number: UInt64, _ flags: UInt16, 
 }
 
 /// A tree built from the leaves up. A leaf is written when it is full, a branch when its children have numbers.
-struct BoltTree: ~Copyable {
+struct BoltTree {
   private var leaf = BoltLeaf()
   private var levels: [BoltBranch] = []
   private var hasEmitted = false
@@ -74,13 +74,13 @@ struct BoltTree: ~Copyable {
 }
 
 /// The leaf being filled.
-private struct BoltLeaf: ~Copyable {
+private struct BoltLeaf {
   private var elements: [(flags: UInt32, key: Int, value: Int)] = []
-  private var body: ByteWriter = ByteWriter()
+  private var body = Bytes()
   private(set) var bytes = BoltPage.headerBytes
 
   var isEmpty: Bool { elements.isEmpty }
-  var firstKey: Bytes { body.withSpan { Bytes($0.prefix(elements.first?.key ?? 0)) } }
+  var firstKey: Bytes { elements.first.map { Bytes(body[..<$0.key]) } ?? [] }
 
   /// A large pair takes pages of its own. The rest of the last one is filled as usual.
   func hasRoom(_ count: Int) -> Bool {
@@ -93,30 +93,29 @@ private struct BoltLeaf: ~Copyable {
     flags: UInt32, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, keepsValue: Bool
   ) {
     elements.append((flags, key.count, value.count))
-    body.append(key)
-    if keepsValue { body.append(value) }
+    body.append(contentsOf: key)
+    if keepsValue { body.append(contentsOf: value) }
     bytes += BoltPage.elementBytes + key.count + value.count
   }
 
   mutating func emit(_ pages: inout BoltOutput) -> UInt64 {
     let number = pages.emit(BoltPage.leaf, count: elements.count, bytes: bytes) { append(to: &$0) }
     elements.removeAll(keepingCapacity: true)
-    body.removeAll()
+    body.removeAll(keepingCapacity: true)
     bytes = BoltPage.headerBytes
     return number
   }
 
   /// With a header numbered 0, as in a bucket's value.
   var image: Bytes {
-    var image = ByteWriter()
+    var image = Bytes()
     appendHeader(to: &image, 0, BoltPage.leaf, count: elements.count, overflow: 0)
     append(to: &image)
     // Values that were not kept still count.
-    image.pad(to: bytes)
-    return image.bytes
+    return image + repeatElement(0, count: bytes - image.count)
   }
 
-  private func append(to page: inout ByteWriter) {
+  private func append(to page: inout Bytes) {
     var offset = 0
     for (place, element) in elements.enumerated() {
       page.append(u32: element.flags)
@@ -125,7 +124,7 @@ private struct BoltLeaf: ~Copyable {
       page.append(u32: UInt32(element.value))
       offset += element.key + element.value
     }
-    body.withSpan { page.append($0) }
+    page += body
   }
 }
 
@@ -177,7 +176,7 @@ private struct BoltBranch {
         page.append(u64: child.number)
         offset += child.key.count
       }
-      for child in taken { page.append(child.key) }
+      for child in taken { page += child.key }
     }
     children.removeFirst(count)
     bytes = BoltPage.headerBytes

@@ -3,7 +3,7 @@ import EtcdBase
 /// Writes a bbolt image from a source, page by page in the order of the file.
 ///
 /// The source is read twice. The first pass only counts pages, since a snapshot stream needs size and root before the
-/// first byte. A file can do without it: see `deferMetaPages`. Both passes run in slices. Only the page being filled on each level of the tree is in memory. Like
+/// first byte. Both passes run in slices. Only the page being filled on each level of the tree is in memory. Like
 /// etcd's own files, the file has no free pages and no stored list of them.
 package final class BoltWriter {
   private let source: any BoltSource
@@ -12,7 +12,6 @@ package final class BoltWriter {
   private let snapshotChecksum: UInt32?
   private var isCounted = false
   private var isWritten = false
-  private var defersMetaPages: Bool = false
 
   /// Go's page size on every system etcd is released for.
   static let pageBytes = 4096
@@ -39,47 +38,26 @@ package final class BoltWriter {
     return Int64(counting.pages.next) * Int64(Self.pageBytes)
   }
 
-  /// Saves the counting pass. The image then begins with zeros, which the caller must replace by `metaPages` at the end.
-  func deferMetaPages() {
-    invariant(!writing.isBegun && snapshotChecksum == nil, "meta pages deferred too late, or despite a stamp")
-    defersMetaPages = true
-  }
-
-  /// Makes the next `bytes` bytes of the image available to `take`, or all that are left. False at the end.
-  /// Counts first, if that is needed and was not done.
-  func prepare(bytes: Int) throws(BoltError) -> Bool {
-    if !writing.isBegun {
-      if !defersMetaPages { _ = try count() }
-      writing.pages.output.append(isCounted ? metaPages() : Bytes(repeating: 0, count: 2 * Self.pageBytes))
-    }
-    if !isWritten, !writing.isBegun || writing.pages.output.count < bytes {
-      isWritten = try writing.advance(source, pairs: .max, bytes: bytes)
-    }
+  /// The next part of the image, of `bytes` bytes or slightly more, since a pair is never split. Nil at the end.
+  /// Counts first, if that was not done.
+  package func next(bytes: Int) throws(BoltError) -> Bytes? {
+    if isWritten { return nil }
+    _ = try count()
+    if !writing.isBegun { writing.pages.output = metaPages() }
+    isWritten = try writing.advance(source, pairs: .max, bytes: bytes)
     // The counting pass verifies no checksums, so it may have met a read error that has passed since.
-    let isLonger: Bool = writing.pages.next > counting.pages.next
-    let endsAlike: Bool = writing.pages.next == counting.pages.next && writing.root == counting.root
-    if isCounted, isLonger || isWritten && !endsAlike {
+    if writing.pages.next > counting.pages.next
+      || isWritten && (writing.pages.next != counting.pages.next || writing.root != counting.root)
+    {
       throw BoltError(content: "the store is damaged: two passes over it gave different sizes")
     }
-    return !writing.pages.output.isEmpty
+    return exchange(&writing.pages.output, with: [])
   }
 
-  /// Calls `body` with at most `bytes` of the prepared bytes, and removes them.
-  func take<Value, Failure: Error>(bytes: Int, _ body: (ByteSpan) throws(Failure) -> Value) throws(Failure)
-    -> Value
-  {
-    defer { writing.pages.output.removeFirst(min(bytes, writing.pages.output.count)) }
-    return try writing.pages.output.withSpan { prepared throws(Failure) in try body(prepared.prefix(bytes)) }
-  }
-
-  var isAtEnd: Bool { isWritten && writing.pages.output.isEmpty }
-
-  /// The first two pages. Only after one of the passes has ended.
-  func metaPages() -> Bytes {
-    invariant(isCounted || isWritten, "meta pages asked before the root is known")
+  private func metaPages() -> Bytes {
     var meta = BoltMeta(
-      pageBytes: UInt32(Self.pageBytes), root: isCounted ? counting.root : writing.root,
-      highWater: isCounted ? counting.pages.next : writing.pages.next, transaction: Self.transaction)
+      pageBytes: UInt32(Self.pageBytes), root: counting.root, highWater: counting.pages.next,
+      transaction: Self.transaction)
     let first = stamped(meta.page(number: 0))
     meta.transaction -= 1
     var second: Bytes = stamped(meta.page(number: 1))
@@ -95,7 +73,7 @@ package final class BoltWriter {
 }
 
 /// One pass over the source: a tree for each bucket, then one for the buckets themselves.
-private struct BoltPass: ~Copyable {
+private struct BoltPass {
   var pages: BoltOutput
   private(set) var root: UInt64 = 0
   private(set) var isBegun = false
@@ -141,10 +119,11 @@ private struct BoltPass: ~Copyable {
   }
 
   private mutating func finishBucket(_ name: Bytes) {
+    var value = Bytes()
     let image: Bytes? = tree.inLineImage
     // The root page, 0 if the leaf follows inline, and the bucket's sequence.
-    let value: Bytes =
-      Bytes(littleEndian: image == nil ? tree.finish(&pages) : 0) + Bytes(littleEndian: UInt64(0))
+    value.append(u64: image == nil ? tree.finish(&pages) : 0)
+    value.append(u64: 0)
     content?.update(name)
     tops.append((name, value + (image ?? [])))
     tree = BoltTree()

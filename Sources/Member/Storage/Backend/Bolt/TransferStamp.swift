@@ -28,7 +28,10 @@ package struct TransferStamp: Equatable {
   }
 
   var bytes: Bytes {
-    Self.magic + Bytes(littleEndian: content) + Bytes(littleEndian: snapshot)
+    var bytes: Bytes = Self.magic
+    bytes.append(u32: content)
+    bytes.append(u32: snapshot)
+    return bytes
   }
 }
 

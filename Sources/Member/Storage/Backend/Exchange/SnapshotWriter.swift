@@ -11,7 +11,11 @@ import Glibc
 package final class SnapshotWriter {
   private let writer: BoltWriter
   private let digestInProgress = Digest256()
+  /// Bytes made but not returned yet, from `taken` on.
+  private var part = Bytes()
+  private var taken = 0
   private var returnedBytes: Int64 = 0
+  private var isDone = false
 
   package init(_ source: any BoltSource) { writer = BoltWriter(source) }
   package convenience init(_ view: any FrozenView) { self.init(ExportSource(view, v2: nil)) }
@@ -31,16 +35,28 @@ package final class SnapshotWriter {
   /// The next bytes of the image, at most `bytes`. Nil at the end. As etcd 3.4: v3rpc/maintenance.go sends 32 KiB at
   /// a time.
   package func nextChunk(bytes: Int = Limits.Snapshot.chunkBytes) throws(BoltError) -> Bytes? {
-    guard try writer.prepare(bytes: bytes) else { return nil }
-    let chunk: Bytes = writer.take(bytes: bytes) { Bytes($0) }
-    digestInProgress.update(chunk.span)
+    while part.count - taken < bytes, !isDone {
+      part.removeFirst(taken)
+      taken = 0
+      guard let more = try writer.next(bytes: bytes) else {
+        isDone = true
+        break
+      }
+      more.withUnsafeBytes { digestInProgress.update($0) }
+      part += more
+    }
+    guard taken < part.count else { return nil }
+    let chunk = Bytes(part[taken..<min(part.count, taken + bytes)])
+    taken += chunk.count
+    // The chunk may share its buffer with `part`, and goes to another thread.
+    if chunk.count == part.count { (part, taken) = ([], 0) }
     returnedBytes += Int64(chunk.count)
     return chunk
   }
 
   /// SHA-256 of the image, 32 bytes. Call it once, after `nextChunk` has returned nil.
   package func digest() -> Bytes {
-    invariant(writer.isAtEnd, "digest of an image that was not taken to its end")
+    invariant(isDone && taken == part.count, "digest of an image that was not taken to its end")
     return digestInProgress.finish()
   }
 
@@ -54,25 +70,17 @@ package final class SnapshotWriter {
       return file
     }
     defer { file.close() }
-    // A digest must begin with the meta pages.
-    if !withDigest { writer.deferMetaPages() }
-    let bytes: Int = Limits.Snapshot.fileChunkBytes
     var offset = 0
     while true {
-      do throws(BoltError) { guard try writer.prepare(bytes: bytes) else { break } } catch {
+      let chunk: Bytes?
+      do throws(BoltError) { chunk = try nextChunk(bytes: Limits.Snapshot.fileChunkBytes) } catch {
         throw .damaged(path: path, error)
       }
-      try writing("write") { () throws(DiskError) in
-        try writer.take(bytes: bytes) { chunk throws(DiskError) in
-          if withDigest { digestInProgress.update(chunk) }
-          try file.write(chunk.pointer, at: offset)
-          offset += chunk.count
-        }
-      }
+      guard let chunk else { break }
+      try writing("write") { () throws(DiskError) in try file.write(chunk, at: offset) }
+      offset += chunk.count
     }
-    try writing("write") { () throws(DiskError) in
-      if withDigest { try file.write(digest(), at: offset) } else { try file.write(writer.metaPages(), at: 0) }
-    }
+    if withDigest { try writing("write") { () throws(DiskError) in try file.write(digest(), at: offset) } }
     try writing("sync", file.sync)
   }
 

@@ -33,20 +33,21 @@ package struct SnapshotStatus: Equatable, Sendable {
   /// Only clusters of version 3.6 or later store one.
   package var storageVersion: String?
 
-  /// Checks the image, and reads everything in it, including its consistent index. As etcd 3.4: clientv3/snapshot/v3_snapshot.go,
+  /// Reads everything in the image, including its consistent index. As etcd 3.4: clientv3/snapshot/v3_snapshot.go,
   /// Status.
   package init(of image: any StoreImage) throws(BoltError) {
     totalBytes = image.sizeBytes
     var crc = CRC32C()
-    var isRows: Bool = false
-    try image.check { name in
+    for (place, name) in image.bucketNames.enumerated() {
       crc.update(name)
-      isRows = name == Bucket.key.name.bytes
-    } onPair: { key, value in
-      crc.update(key)
-      crc.update(value)
-      totalKeys += 1
-      if isRows, let decoded = RevisionKey.decode(key) { revision = decoded.revision.main }
+      let isRows = name == Bucket.key.name.bytes
+      try image.scan(place, after: nil) { key, value in
+        crc.update(key)
+        crc.update(value)
+        totalKeys += 1
+        if isRows, let decoded = RevisionKey.decode(key) { revision = decoded.revision.main }
+        return true
+      }
     }
     hash = crc.value
     storageVersion = try image.value(.meta, MetaKey.storageVersion).map { String(utf8: $0) }

@@ -4,10 +4,6 @@ import EtcdBase
 package protocol StoreImage: BoltSource {
   /// Checks the whole file against the rules of its format.
   func check() throws(BoltError)
-  /// Does `check`, and visits all pairs in order. They have passed the check only when this returns.
-  func check(
-    onBucket: (_ name: Bytes) -> Void, onPair: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void)
-    throws(BoltError)
   /// Size in bytes, including free pages.
   var sizeBytes: Int64 { get }
 }
@@ -15,19 +11,6 @@ package protocol StoreImage: BoltSource {
 extension BoltReader: StoreImage {}
 
 extension StoreImage {
-  package func check(
-    onBucket: (_ name: Bytes) -> Void, onPair: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
-  ) throws(BoltError) {
-    try check()
-    for (place, name) in bucketNames.enumerated() {
-      onBucket(name)
-      try scan(place, after: nil) { key, value in
-        onPair(key, value)
-        return true
-      }
-    }
-  }
-
   /// The value of a key. Nil if the bucket or the key does not exist.
   package func value(_ bucket: Bucket, _ key: Key) throws(BoltError) -> Bytes? {
     guard let place = bucketNames.firstIndex(of: bucket.name.bytes) else { return nil }

@@ -112,9 +112,9 @@ private final class AuthApplyRun {
   }
 
   private func report(_ planner: AuthPlanner) throws(Failure) {
-    let added: Set<AuthName> = Set(changes.compactMap { if case .addUser(let user) = $0 { user } else { nil } })
-    let unchecked: [AuthName] =
-      changes.contains(.disable) ? [] : planner.uncheckedUsers.filter { !added.contains($0) }
+    let unchecked = planner.uncheckedUsers.filter {
+      !changes.contains(.addUser($0)) && !changes.contains(.disable)
+    }
     let json = JSONValue([
       "dryRun": .bool(isDryRun), "changes": JSONValue(strings: changes.map(\.description)),
       "uncheckedPasswords": JSONValue(strings: unchecked.map(\.text)),

@@ -21,17 +21,9 @@ struct AuthFile {
   /// Nil leaves the state as it is.
   var isEnabled: Bool?
   var roles: [Role] = []
-  private(set) var users: [User] = []
-  private var passwords: [AuthName: Secret] = [:]
+  var users: [User] = []
 
-  init(isEnabled: Bool?) { self.isEnabled = isEnabled }
-
-  mutating func add(_ user: User) {
-    users.append(user)
-    passwords[user.name] = user.password
-  }
-
-  func password(of name: AuthName) -> Secret? { passwords[name] }
+  func password(of name: AuthName) -> Secret? { users.first { $0.name == name }?.password }
 }
 
 /// The name of a user or role. Members compare names as bytes, whereas `String` treats two encodings of an accent as equal.

@@ -35,7 +35,7 @@ struct AuthFileReader {
     for node in try top["users"]?.items() ?? [] {
       let user = try user(node)
       guard users.insert(user.name).inserted else { throw node.problem("the user \(user.name) appears twice") }
-      file.add(user)
+      file.users.append(user)
     }
     return file
   }
@@ -46,11 +46,10 @@ struct AuthFileReader {
     let fields = try node.fields(["name", "permissions"])
     guard let name = fields["name"] else { throw node.problem("a role needs a name") }
     var role = AuthFile.Role(name: AuthName(try name.text()), permissions: [])
-    var ranges: Set<[Bytes]> = []
     for item in try fields["permissions"]?.items() ?? [] {
       guard role.name != .root else { throw item.problem("the role root always has all permissions") }
       let permission = try permission(item)
-      guard ranges.insert([permission.key, permission.rangeEnd]).inserted else {
+      guard !role.permissions.contains(where: permission.hasRange) else {
         throw item.problem("the role has a permission for these keys already; use one of type readwrite")
       }
       role.permissions.append(permission)

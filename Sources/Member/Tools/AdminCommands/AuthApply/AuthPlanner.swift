@@ -67,14 +67,12 @@ struct AuthPlanner {
   // MARK: Steps
 
   private func additions(to role: AuthFile.Role) -> [AuthStep] {
-    let presentByKey: [Bytes: [Permission]] = Dictionary(grouping: state.roles[role.name] ?? [], by: \.key)
-    let wantedByKey: [Bytes: [Permission]] = Dictionary(grouping: role.permissions, by: \.key)
+    let present = state.roles[role.name] ?? []
     var steps: [AuthStep] = state.roles[role.name] == nil ? [.addRole(role.name)] : []
     for wanted in role.permissions {
-      let present: [Permission] = presentByKey[wanted.key] ?? []
       if let other = present.first(where: { $0.hasRange(of: wanted) && $0 != wanted }) {
         // A grant replaces only the first permission with its key, and Go etcd does not keep their order.
-        if present.count + wantedByKey[wanted.key, default: []].count > 2 {
+        if (present + role.permissions).count(where: { $0.key == wanted.key }) > 2 {
           steps.append(.revokePermission(other, role: role.name))
         }
       } else if present.contains(wanted) {
@@ -107,9 +105,9 @@ struct AuthPlanner {
     // Go etcd 3.5 reports a permission for the role root that cannot be revoked.
     for role in file.roles where role.name != .root {
       // One revocation removes all permissions with its range.
-      var settled: Set<[Bytes]> = Set(role.permissions.map { [$0.key, $0.rangeEnd] })
-      for permission in state.roles[role.name] ?? []
-      where settled.insert([permission.key, permission.rangeEnd]).inserted {
+      var settled = role.permissions
+      for permission in state.roles[role.name] ?? [] where !settled.contains(where: permission.hasRange) {
+        settled.append(permission)
         steps.append(.revokePermission(permission, role: role.name))
       }
     }

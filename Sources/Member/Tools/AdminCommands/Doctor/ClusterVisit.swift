@@ -466,7 +466,7 @@ package final class ClusterVisit {
   // MARK: Calls
 
   /// Calls all endpoints at once. The replies are in the order of the endpoints.
-  func call<Query, Reply: WireMessage>(
+  func call<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, _ endpoints: [String],
     timeout: TimeSpan = Limits.Etcdctl.doctorTime
   ) throws(Failure) -> [Result<Reply, RPCFailure>] {

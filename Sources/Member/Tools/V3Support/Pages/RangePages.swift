@@ -24,14 +24,13 @@ package struct RangePages {
 
   package mutating func add(_ pairs: [KeyValue]) {
     switch printer.format {
-    case .simple, .fields, .table: for pair in pairs { printer.lines(pair) }
-    case .protobuf: Output.write { RangeResponse(kvs: pairs).append(to: &$0) }
+    case .simple, .table: printer.lines(pairs)
+    case .fields: for pair in pairs { Output.write(printer.pairFields([pair])) }
+    case .protobuf: Output.write(RangeResponse(kvs: pairs).encoded())
     case .json:
       for pair in pairs {
-        Output.write { output in
-          output.append(hasPairs ? "," : hasHeader ? ",\"kvs\":[" : "\"kvs\":[" as StaticString)
-          pair.appendJSON(.go, to: &output)
-        }
+        Output.write(hasPairs ? "," : hasHeader ? ",\"kvs\":[" : "\"kvs\":[")
+        Output.write(pair.json(.go))
         hasPairs = true
       }
     }

@@ -1,36 +1,27 @@
 import EtcdBase
 import EtcdCLI
-import EtcdInternalClient
 import EtcdWire
 
 extension Printer {
   package func get(_ reply: RangeResponse) throws(Failure) {
-    var pages = try RangePages(self, header: reply.header)
-    pages.add(reply.kvs)
-    pages.end(more: reply.more, count: reply.count)
+    try show(reply, fields: headerFields(reply.header) + pairFields(reply.kvs) + reply.lastFields) {
+      lines(reply.kvs)
+    }
   }
 
   package func put(_ reply: PutResponse) throws(Failure) {
-    try show(reply, "OK", fields: headerFields(reply.header))
-    if let pair = reply.prevKv { lines(pair, prefix: "Prev") }
+    try show(reply, fields: headerFields(reply.header) + previousFields(reply.prevKv)) {
+      Output.line("OK")
+      if let pair = reply.prevKv { lines([pair]) }
+    }
   }
 
   package func delete(_ reply: DeleteRangeResponse) throws(Failure) {
-    try show(
-      reply, "\(reply.deleted)", fields: headerFields(reply.header) + fieldLines(["Deleted": reply.deleted]))
-    for pair in reply.prevKvs { lines(pair, prefix: "Prev") }
-  }
-
-  /// JSON is printed straight from the encoded `TxnResponse`: it names each range twice, and decoding would double its cost.
-  package func txn(encoded reply: Bytes) throws(Failure) {
-    guard format == .json, version == .standard else { return try txn(Client.decode(reply).reply()) }
-    var malformed: DecodeError?
-    Output.line { output in
-      do throws(DecodeError) {
-        try JSONPrinter(.go, drain: Output.drain).append(reply.span, as: TxnResponse.descriptor, to: &output)
-      } catch { malformed = error }
+    let count: String = fieldLines(["Deleted": reply.deleted])
+    try show(reply, fields: headerFields(reply.header) + count + pairFields(reply.prevKvs, prefix: "Prev")) {
+      Output.line("\(reply.deleted)")
+      lines(reply.prevKvs)
     }
-    if let malformed { throw Failure(.error, RPCFailure(undecodable: malformed).explained) }
   }
 
   /// The formats in lines print the replies of the operations one after another.
@@ -55,46 +46,50 @@ extension Printer {
   }
 
   package func watch(_ reply: WatchResponse) throws(Failure) {
-    if format == .json { return reply.printClientJSON(version) }
     // As clientv3: without the watch ID and the reason of a cancellation.
     var message: WatchResponse = reply
     (message.watchID, message.cancelReason, message.fragment) = (0, "", false)
-    try show(fields: headerFields(reply.header), protobuf: message.encoded()) {}
-    for event in reply.events {
-      if format == .simple { Output.line(event.typeName) }
-      if format == .fields { Output.write { $0.appendField("Type") { $0.append(event.typeName) } } }
-      if let previous: KeyValue = event.prevKv { lines(previous, prefix: "Prev") }
-      lines(event.kv ?? KeyValue())
-    }
-  }
-
-  /// Prints a pair in the formats that consist of lines. In the others, it is a part of its reply.
-  ///
-  /// - Parameter prefix: begins each name in the format `fields`.
-  func lines(_ pair: KeyValue, prefix: StaticString = "") {
-    switch format {
-    case .simple:
-      Output.write { output in
-        if !valuesOnly { appendLine(pair.key, to: &output) }
-        appendLine(pair.value, to: &output)
+    try show(
+      fields: headerFields(reply.header) + reply.events.map(eventFields).joined(),
+      json: reply.clientJSON(version),
+      protobuf: message.encoded()
+    ) {
+      for event in reply.events {
+        Output.line(event.typeName)
+        lines([event.prevKv, event.kv ?? KeyValue()].compactMap(\.self))
       }
-    case .fields: Output.write { appendFields(pair, prefix: prefix, to: &$0) }
-    case .json, .protobuf, .table: break
     }
   }
 
-  private func appendLine(_ bytes: Bytes, to output: inout ByteWriter) {
-    if isHex { output.append(hexEscaped: bytes.span) } else { output.append(bytes) }
-    output.append(UInt8(ascii: "\n"))
+  /// Pairs in the simple format: a line for the key and one for the value.
+  func lines(_ pairs: [KeyValue]) {
+    for pair in pairs {
+      if !valuesOnly { line(pair.key) }
+      line(pair.value)
+    }
   }
 
-  private func appendFields(_ pair: KeyValue, prefix: StaticString, to output: inout ByteWriter) {
-    output.appendField("Key", prefix: prefix) { $0.append(goQuoted: pair.key) }
-    output.appendField("CreateRevision", prefix: prefix) { $0.append(decimal: pair.createRevision) }
-    output.appendField("ModRevision", prefix: prefix) { $0.append(decimal: pair.modRevision) }
-    output.appendField("Version", prefix: prefix) { $0.append(decimal: pair.version) }
-    output.appendField("Value", prefix: prefix) { $0.append(goQuoted: pair.value) }
-    output.appendField("Lease", prefix: prefix) { appendLeaseField(pair.lease, to: &$0) }
+  private func line(_ bytes: Bytes) {
+    Output.line(isHex ? bytes.map { "\\x" + hex([$0]) }.joined().bytes : bytes)
+  }
+
+  /// Pairs in the format `fields`.
+  func pairFields(_ pairs: [KeyValue], prefix: String = "") -> String {
+    pairs.map { pair in
+      fieldLines([
+        "\(prefix)Key": goQuoted(pair.key), "\(prefix)CreateRevision": pair.createRevision,
+        "\(prefix)ModRevision": pair.modRevision, "\(prefix)Version": pair.version,
+        "\(prefix)Value": goQuoted(pair.value), "\(prefix)Lease": leaseField(pair.lease),
+      ])
+    }.joined()
+  }
+
+  private func previousFields(_ pair: KeyValue?) -> String {
+    pair.map { pairFields([$0], prefix: "Prev") } ?? ""
+  }
+
+  private func eventFields(_ event: KVEvent) -> String {
+    fieldLines(["Type": event.typeName]) + previousFields(event.prevKv) + pairFields([event.kv ?? KeyValue()])
   }
 }
 
@@ -108,17 +103,19 @@ extension KVEvent {
 
 extension WatchResponse {
   /// Written directly, not as a `JSONValue`: a watch may print many events.
-  fileprivate func printClientJSON(_ version: OutputVersion) {
-    Output.write("{\"Header\":")
-    Output.write { (header ?? ResponseHeader()).appendJSON(.go, to: &$0) }
-    Output.write(",\"Events\":")
+  fileprivate func clientJSON(_ version: OutputVersion) -> Bytes {
+    var json: JSONWriter = JSONWriter()
+    json.raw("{\"Header\":")
+    json.raw((header ?? ResponseHeader()).json(.go))
+    json.raw(",\"Events\":")
     // A response without a header comes from the client, not from the server. In Go its list of events is nil.
-    if header == nil { Output.write("null") } else { Output.jsonArray(events) { $0.appendJSON(.go, to: &$1) } }
-    Output.write(",\"CompactRevision\":\(compactRevision),\"Canceled\":\(canceled),\"Created\":\(created)")
+    if header == nil { json.null() } else { json.array(events) { $1.raw($0.json(.go)) } }
+    json.raw(",\"CompactRevision\":\(compactRevision),\"Canceled\":\(canceled),\"Created\":\(created)")
     if version == .v37 {
-      Output.write(",\"CancelReason\":")
-      Output.write(JSONValue.string(cancelReason).serialized())
+      json.raw(",\"CancelReason\":")
+      json.raw(JSONValue.string(cancelReason).serialized())
     }
-    Output.line("}")
+    json.raw("}")
+    return json.bytes
   }
 }

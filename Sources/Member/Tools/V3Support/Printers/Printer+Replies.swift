@@ -6,12 +6,11 @@ import EtcdWire
 extension Printer {
   /// Prints a reply. In protobuf it is the message itself, and so it is in JSON unless `json` is given.
   package func show(
-    _ reply: some JSONMessage, fields: @autoclosure () -> String? = nil,
-    json: @autoclosure () -> JSONValue? = nil, simple: () -> Void
+    _ reply: some JSONMessage, fields: @autoclosure () -> String? = nil, json: JSONValue? = nil,
+    simple: () -> Void
   ) throws(Failure) {
-    guard format == .json else { return try show(fields: fields(), protobuf: reply.encoded(), simple: simple) }
-    if let json: JSONValue = json() { return Output.line(json.serialized()) }
-    Output.line { reply.appendJSON(.go, to: &$0, drain: Output.drain) }
+    try show(
+      fields: fields(), json: json?.serialized() ?? reply.json(.go), protobuf: reply.encoded(), simple: simple)
   }
 
   /// Prints a reply whose simple form is one line.
@@ -32,28 +31,7 @@ extension Printer {
   /// The ID of a member or a cluster in the format `fields`.
   func idField(_ id: UInt64) -> String { isHex && version == .v37 ? hexText(id) : "\(id)" }
 
-  func appendLeaseField(_ id: Int64, to output: inout ByteWriter) {
-    if isHex, version == .v37 { output.append(leaseID: id) } else { output.append(decimal: id) }
-  }
-
-  func leaseField(_ id: Int64) -> String {
-    var output = ByteWriter()
-    appendLeaseField(id, to: &output)
-    return output.withSpan { String(utf8: $0) }
-  }
-}
-
-extension Output {
-  static func jsonArray<Element>(_ elements: [Element], _ append: (Element, inout ByteWriter) -> Void) {
-    write("[")
-    for (place, element) in elements.enumerated() {
-      write { output in
-        if place > 0 { output.append(UInt8(ascii: ",")) }
-        append(element, &output)
-      }
-    }
-    write("]")
-  }
+  func leaseField(_ id: Int64) -> String { isHex && version == .v37 ? leaseText(id) : "\(id)" }
 }
 
 extension JSONValue {

@@ -112,7 +112,7 @@ package final class SavedAnswers: AnswerSource {
     }
   }
 
-  private func fetch<Query, Response: WireMessage>(
+  private func fetch<Query, Response>(
     _ unary: Unary<Query, Response>, _ query: Query, _ began: Instant,
     header: @escaping (Response) -> ResponseHeader?
   ) {

@@ -17,8 +17,8 @@ package final class CachedReads: AnswerSource, WatchOwner {
   private var cache: RangeCache = RangeCache()
   private var watchers: [KeyRange: WatchTable.WatcherID] = [:]
   private var ranges: [WatchTable.WatcherID: KeyRange] = [:]
-  /// The reads of ranges that are not worth a watch yet.
-  private var readCounts: [KeyRange: Int] = [:]
+  /// Ranges that were read once. A second read makes them worth a watch.
+  private var seenOnce: Set<KeyRange> = []
 
   package init(_ link: ClusterLink, _ watches: SharedWatches) { (self.link, self.watches) = (link, watches) }
 
@@ -94,7 +94,12 @@ package final class CachedReads: AnswerSource, WatchOwner {
   /// No reply to a serializable read of this range was kept.
   private func missed(_ range: KeyRange) {
     if range.key.isEmpty { return }
-    guard cache.isTracked(range) || isWorthWatching(afterReadOf: range) else { return cache.countMiss() }
+    guard cache.isTracked(range) || seenOnce.remove(range) != nil else {
+      if seenOnce.count >= Limits.GRPCProxy.rememberedRanges { seenOnce.removeAll() }
+      seenOnce.insert(range)
+      cache.countMiss()
+      return
+    }
     for effect in cache.missed(range) {
       switch effect {
       case .watch(let range):
@@ -108,15 +113,6 @@ package final class CachedReads: AnswerSource, WatchOwner {
         watches.cancel(id)
       }
     }
-  }
-
-  private func isWorthWatching(afterReadOf range: KeyRange) -> Bool {
-    let isFull: Bool = cache.rangeCount >= Limits.GRPCProxy.cachedRanges
-    let reads: Int = (readCounts.removeValue(forKey: range) ?? 0) + 1
-    if reads >= (isFull ? Limits.GRPCProxy.readsToDisplace : Limits.GRPCProxy.readsToCache) { return true }
-    if readCounts.count >= Limits.GRPCProxy.rememberedRanges { readCounts.removeAll() }
-    readCounts[range] = reads
-    return false
   }
 
   package func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {

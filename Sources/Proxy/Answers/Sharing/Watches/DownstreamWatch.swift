@@ -41,9 +41,12 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   /// By the client's watch ID, and by the hub's.
   private var ids: [Int64: WatchTable.WatcherID] = [:]
   private var watches: [WatchTable.WatcherID: Watch] = [:]
-  private var queue: WatchRequestQueue = WatchRequestQueue()
+  /// Requests that wait for earlier ones, from `queueHead` on: clients may rely on replies in the order of their requests.
+  private var queue: [WatchRequest] = []
+  private var queueHead = 0
   /// The memory of the watches and of the queued requests. No flow-control window bounds it, least of all with compression.
   private var heldBytes: Int = 0
+  private var isPumping = false
   /// Watches whose requests have no reply yet, oldest first. Members confirm in order, so several may be under way.
   private var unconfirmed: ArraySlice<WatchTable.WatcherID> = []
   /// The memory of the request for which a member is checking the client's permission; nil while none is.
@@ -72,46 +75,28 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   /// The end of the requests does not end the stream: as in etcd 3.4, the client still receives events.
   func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus) {
     let request = try message.decoded(WatchRequest.self)
-    guard queue.count < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
+    guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
     assert(isOver || (heldBytes == 0) == (queue.isEmpty && watches.isEmpty))
     queue.append(request)
     heldBytes += request.heldBytes
-    // A client must not reach the limit only because its requests were deferred.
-    if queue.count > Limits.GRPCProxy.watchesPerStream / 2 { _ = processNext() }
     processQueue()
   }
 
-  /// Processes requests until one has to wait. Once the turn is spent, deferred work does that.
+  /// Processes requests until one has to wait.
   private func processQueue() {
-    guard !queue.isProcessing else { return }
-    while !queue.isDeferred, !queue.isEmpty, checkedBytes == nil {
-      if hub.link.loop.isTurnSpent { deferQueue() } else if !processNext() { break }
+    guard !isPumping else { return }
+    isPumping = true
+    defer { isPumping = false }
+    while !isOver, checkedBytes == nil, queueHead < queue.count, begin(queue[queueHead]) {
+      // Also frees the request's keys. They count again if a watch or a check of permissions keeps them.
+      heldBytes -= exchange(&queue[queueHead], with: WatchRequest()).heldBytes
+      queueHead += 1
+    }
+    if queueHead == queue.count || queueHead > 1_024 {
+      queue.removeFirst(min(queueHead, queue.count))
+      queueHead = 0
     }
     noteHeldBytes()
-  }
-
-  private func deferQueue() {
-    queue.isDeferred = true
-    hub.steps.append { [weak self] in
-      guard let self, !isOver else { return false }
-      let hasMore: Bool = (0..<Limits.GRPCProxy.watchersPerStep).allSatisfy { _ in self.processNext() }
-      queue.isDeferred = hasMore
-      noteHeldBytes()
-      return hasMore
-    }
-  }
-
-  /// False if no request can be processed now.
-  private func processNext() -> Bool {
-    guard !isOver, !queue.isProcessing, checkedBytes == nil, let request = queue.beginFirst() else {
-      return false
-    }
-    queue.isProcessing = true
-    defer { queue.isProcessing = false }
-    guard begin(request) else { return false }
-    // The request's keys count again if a watch or a check of permissions keeps them.
-    heldBytes -= queue.removeFirst().heldBytes
-    return true
   }
 
   /// May end this stream, if its connection or all connections hold too much.
@@ -178,43 +163,18 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   /// Checks the client's right to a watch that it would share: no member has judged this client yet.
   private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range, failures: Int = 0) {
-    let began: WatchRequestQueue.Check = nextCheck
-    if queue.isAllowed(range.keys, as: began) { return watchAllowed(create, range) }
     checkedBytes = create.heldBytes
     hub.checkRight(to: range.keys) { [weak self] verdict in
-      self?.finish(began, of: create, range) { client in
-        switch verdict {
-        case .allowed:
-          // A mirror has its own record of permissions, with rules for outages.
-          if client.hub.mirrored == nil { client.queue.allowed = (range.keys, began) }
-          client.watchAllowed(create, range)
-        case .refused(let refusal): client.refuse(refusal.message)
-        case .passOn:
-          let reachesLeader: Bool = client.hub.link.members.table.reachesLeader
-          client.checkAgain(create, range, failures: reachesLeader ? failures + 1 : 0)
-        }
-      }
-    }
-  }
-
-  private var nextCheck: WatchRequestQueue.Check {
-    WatchRequestQueue.Check(
-      arrivedRequests: queue.arrived, began: hub.link.loop.now, accessLosses: hub.accessLosses)
-  }
-
-  /// Acts on the result of a check. One reply may finish the checks of a crowd, so this is deferred once the turn is spent.
-  private func finish(
-    _ began: WatchRequestQueue.Check, of create: WatchCreateRequest, _ range: WatchTable.Range,
-    _ act: @escaping (DownstreamWatch) -> Void
-  ) {
-    let step: () -> Bool = { [weak self] in
-      guard let self, !isOver else { return false }
+      guard let self, !isOver else { return }
       checkedBytes = nil
-      if began.accessLosses == hub.accessLosses { act(self) } else { check(create, range) }
+      switch verdict {
+      case .allowed: watchAllowed(create, range)
+      case .refused(let refusal): refuse(refusal.message)
+      case .passOn:
+        checkAgain(create, range, failures: hub.link.members.table.reachesLeader ? failures + 1 : 0)
+      }
       processQueue()
-      return false
     }
-    if queue.isProcessing || !hub.link.loop.isTurnSpent { _ = step() } else { hub.steps.append(step) }
   }
 
   /// Clients never repeat a refused watch. In an outage this one waits for a member, as the open ones do.
@@ -235,15 +195,14 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     guard let host = hub.mirrored?.host, create.startRevision <= host.mirror.header.revision,
       hub.isMirrored(range, start: create.startRevision)
     else { return watch(create, range, joinsNow: true) }
-    let began: WatchRequestQueue.Check = nextCheck
-    if queue.isAvailable(create.startRevision, as: began) { return watch(create, range) }
     checkedBytes = create.heldBytes
     host.confirm(create.startRevision) { [weak self] isThere in
-      self?.finish(began, of: create, range) { client in
-        var range = range
-        if isThere { client.queue.available = (create.startRevision, began) } else { range.source = .member }
-        client.watch(create, range)
-      }
+      guard let self, !isOver else { return }
+      checkedBytes = nil
+      var range = range
+      if !isThere { range.source = .member }
+      watch(create, range)
+      processQueue()
     }
   }
 
@@ -263,7 +222,6 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     }
     if let mirror = hub.mirrored?.mirror, mirror.showsPast, hub.isMirrored(range, start: create.startRevision) {
       permittedRevision = permittedRevision ?? now
-      hub.reviewPass(of: self)
     }
     let id = create.watchID == 0 ? nil : create.watchID
     let watch = Watch(
@@ -291,7 +249,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private func cancel(_ id: Int64) {
     guard let watcher = ids[id] else { return }
     remove(watcher)
-    if paused.count > 2 * watches.count { paused.removeAll { watches[$0] == nil } }
+    paused.removeAll { $0 == watcher }
     hub.cancel(watcher)
     send(WatchResponse(header: hub.header, watchID: id, canceled: true))
   }
@@ -320,14 +278,15 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   func ended(_ call: ProxyCall) {
     isOver = true
-    let watchers: [WatchTable.WatcherID] = Array(watches.keys)
+    let watchers = watches.keys.sorted()
     watches = [:]
     ids = [:]
     paused = []
-    hub.left(self, watchers: watchers)
+    for watcher in watchers { hub.cancel(watcher) }
+    hub.left(self)
   }
 
-  private func fail(_ status: RPCStatus) { if !isOver { call.server.fail(status) } }
+  private func fail(_ status: RPCStatus) { call.server.fail(status) }
 
   /// Clients resume their watches after this code, and a member then checks their permissions.
   private static let needsMember: RPCStatus = RPCStatus(
@@ -345,10 +304,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   /// restored member, and miss events. A compaction is the one error after which they read the keys again.
   func historyChanged() {
     progress.reportedRevision = 0
-    queue.allowed = nil
-    queue.available = nil
     // Watches that are not confirmed yet have shown nothing. Their client sends them again on a new stream.
-    let hasUnconfirmed: Bool = !unconfirmed.isEmpty || checkedBytes != nil || queue.isDeferred && !queue.isEmpty
+    let hasUnconfirmed: Bool = !unconfirmed.isEmpty || checkedBytes != nil
     for watcher in watches.keys.sorted() where hub.table.wasCreated(watcher) {
       hub.cancel(watcher)
       let reply = WatchResponse(
@@ -359,9 +316,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   func drained(_ call: ProxyCall) {
-    hub.steps.forEach(of: exchange(&paused, with: [])) { [weak self] some in
-      for watcher in some where self?.watches[watcher] != nil { self?.hub.resume(watcher) }
-    }
+    let waiting: [WatchTable.WatcherID] = exchange(&paused, with: [])
+    for watcher in waiting where watches[watcher] != nil { hub.resume(watcher) }
   }
 
   /// Only for a reply without events, which has no keys to restore. A tenant's watches are counted from these replies.
@@ -426,7 +382,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   func watchDelivered(_ id: WatchTable.WatcherID, _ delivery: SharedEvents, first: Int) {
     guard checkPass(), let watch = watches[id] else { return }
     let events = delivery.encoded(watch.selection, from: first, in: call.namespace)
-    if !events.bytes.isEmpty { send(events, of: delivery, to: watch) }
+    if !events.ends.isEmpty { send(events, of: delivery, to: watch) }
     if !isOver, !call.server.canSend {
       paused.append(id)
       hub.pause(id)
@@ -436,7 +392,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private func send(_ events: SharedEvents.Encoded, of delivery: SharedEvents, to watch: Watch) {
     var head: WatchResponse = WatchResponse(header: delivery.reply.header, watchID: watch.id ?? 0)
     let fragments =
-      watch.wantsFragments ? events.fragments(limit: Limits.GRPCProxy.fragmentBytes) : [events.bytes.indices]
+      watch.wantsFragments ? events.fragments(limit: Limits.GRPCProxy.fragmentBytes) : [0..<events.bytes.count]
     for (number, fragment) in fragments.enumerated() {
       head.fragment = number + 1 < fragments.count
       let count = head.encodedSize + fragment.count
@@ -445,7 +401,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       }
       call.server.send(byteCount: count) { writer in
         head.encode(to: &writer)
-        events.bytes[fragment].withSpan { writer.raw($0) }
+        events.bytes.withSpan { writer.raw($0.extracting(fragment)) }
       }
     }
   }

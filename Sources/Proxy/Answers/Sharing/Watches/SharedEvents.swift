@@ -12,66 +12,55 @@ package final class SharedEvents {
     static let previousPair = Selection(rawValue: 4)
   }
 
-  /// Encoded events, each with its field's tag, and the index in `bytes` at which each ends. An event that is not selected takes no bytes.
+  /// Encoded events, each with its field's tag, and the end of each.
   struct Encoded {
-    var bytes: ArraySlice<UInt8>
-    var ends: ArraySlice<Int>
+    var bytes = Bytes()
+    var ends: [Int] = []
   }
 
   package let reply: WatchResponse
   /// The namespaces of these events are prefixes of the same keys, so their length tells them apart.
   private var complete: [(selection: Selection, prefixBytes: Int, events: Encoded)] = []
-  /// How many watchers may get these events in one step.
-  let watchersPerStep: Int
-  /// Further receivers count as coalesced.
-  var hasReceiver: Bool = false
 
-  init(_ reply: WatchResponse) {
-    self.reply = reply
-    let fitting: Int = Limits.GRPCProxy.eventBytesPerStep / max(1, reply.encodedSize)
-    watchersPerStep = max(1, min(fitting, Limits.GRPCProxy.watchersPerStep))
-  }
+  init(_ reply: WatchResponse) { self.reply = reply }
 
   /// The selected events from index `first` on, with the keys of a client in this namespace.
   func encoded(_ selection: Selection, from first: Int, in namespace: Namespace = Namespace([])) -> Encoded {
-    let all: Encoded = encoded(selection, namespace)
-    return first == 0 ? all : Encoded(bytes: all.bytes[all.ends[first - 1]...], ends: all.ends[first...])
-  }
-
-  private func encoded(_ selection: Selection, _ namespace: Namespace) -> Encoded {
+    if first > 0 { return encode(selection, reply.events[first...], namespace) }
     let prefixBytes = namespace.prefix.count
     if let known = complete.firstIndex(where: { $0.selection == selection && $0.prefixBytes == prefixBytes }) {
       return complete[known].events
     }
-    let made = encode(selection, namespace)
+    let made = encode(selection, reply.events[...], namespace)
     complete.append((selection, prefixBytes, made))
     return made
   }
 
-  private func encode(_ selection: Selection, _ namespace: Namespace) -> Encoded {
+  private func encode(_ selection: Selection, _ events: ArraySlice<KVEvent>, _ namespace: Namespace) -> Encoded
+  {
     var out = ByteWriter()
     var ends: [Int] = []
-    for var event in reply.events {
-      defer { ends.append(out.count) }
-      if selection.contains(event.type == .delete ? .noDeletes : .noPuts) { continue }
+    for event in events where !selection.contains(event.type == .delete ? .noDeletes : .noPuts) {
+      var event = event
       if !selection.contains(.previousPair) { event.prevKv = nil }
       if !namespace.isEmpty { namespace.out(&event) }
       out.append(0x5A as UInt8)  // field 11, a message
       out.append(varint: UInt64(event.encodedSize))
       event.append(to: &out)
+      ends.append(out.count)
     }
-    return Encoded(bytes: out.bytes[...], ends: ends[...])
+    return Encoded(bytes: out.bytes, ends: ends)
   }
 }
 
 extension SharedEvents.Encoded {
   /// Splits the events into fragments of at most `limit` bytes. A larger event gets a fragment of its own.
   func fragments(limit: Int) -> [Swift.Range<Int>] {
-    if bytes.count <= limit { return [bytes.indices] }
+    if bytes.count <= limit { return [0..<bytes.count] }
     var fragments: [Swift.Range<Int>] = []
-    var begin = bytes.startIndex
-    var last = begin
-    for end in ends where end > last {
+    var begin = 0
+    var last = 0
+    for end in ends {
       if end - begin > limit, last > begin {
         fragments.append(begin..<last)
         begin = last

@@ -40,9 +40,6 @@ final class SharedWatchStream: SharedStream {
   private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
   /// Go members drop a progress request while a watcher is behind. Its callers then get nil.
   private lazy var progressTimer: Timer = Timer(link.loop) { [weak self] in self?.progressed(nil) }
-  private lazy var backlogWork: DeferredWork = DeferredWork(link.loop) { [weak self] in
-    self?.continueBacklog() ?? false
-  }
 
   /// What is known about the present call.
   private struct Session {
@@ -52,16 +49,8 @@ final class SharedWatchStream: SharedStream {
     /// At least this many requests have been answered or dropped.
     var progressReplies: Int = 0
     var lastTimeout: Instant?
-    let progress: SourceProgress = SourceProgress()
-    /// Watches that were created since the last review, and those that it has found without a proof of progress.
-    var fresh: [WatchTable.GroupID] = []
+    /// Watches that the last review has found created, but without a proof of progress.
     var unproven: [WatchTable.GroupID] = []
-    /// Watches that were requested from the revision after the member's own.
-    var awaitingStart: Set<WatchTable.GroupID> = []
-    /// A fan-out that needs further steps, and the replies that wait for it or for a turn with time. Flow control bounds them.
-    var delivery: SharedWatches.Delivery?
-    var backlog: ArraySlice<WatchResponse> = []
-    var hasBacklog: Bool { delivery != nil || !backlog.isEmpty }
     /// Reviews in a row that have found a confirmation missing, and at which nothing at all had arrived since a progress request.
     var reviewsWithoutConfirmation: Int = 0
     var reviewsWithoutReply: Int?
@@ -104,7 +93,6 @@ final class SharedWatchStream: SharedStream {
   /// A watch that is not confirmed yet is canceled when it is.
   func cancel(_ group: WatchTable.GroupID) {
     groups[group] = nil
-    session.awaitingStart.remove(group)
     // Drops the cancelled ones now and then, so that the queue is bounded by the watches that exist.
     if unsent.count > 2 * groups.count { unsent.removeAll { groups[$0] == nil } }
     guard let id = session.ids.remove(group) else { return }
@@ -120,9 +108,8 @@ final class SharedWatchStream: SharedStream {
 
   /// Finds out how far the quiet watches are, and whether the upstream has stopped serving them. Call it every `positionInterval`.
   func review() {
-    let fresh: [WatchTable.GroupID] = exchange(&session.fresh, with: [])
     guard isOpen, !groups.isEmpty else { return }
-    let isDue: Bool = link.members.table.reachesLeader && !hub.isVerifying && !session.hasBacklog
+    let isDue: Bool = link.members.table.reachesLeader && !hub.isVerifying
     session.reviewsWithoutConfirmation =
       isDue && session.ids.hasUnconfirmed ? session.reviewsWithoutConfirmation + 1 : 0
     session.reviewsWithoutReply = isDue ? session.reviewsWithoutReply.map { $0 + 1 } : nil
@@ -134,10 +121,10 @@ final class SharedWatchStream: SharedStream {
       return hub.gaveUp(
         stuck, on: self, RPCStatus(.unavailable, "etcdproxy: the upstream does not serve this watch"))
     }
+    guard !trustsProgress else { return waitingForProgress.isEmpty ? requestProgress { _ in } : () }
     // A watch that breaks its stream does so at once. One that has lasted must not be blamed for the next restart of a member.
-    if !trustsProgress { hub.assumeCaughtUp(session.unproven) }
-    session.unproven = (session.unproven + fresh).filter { !hub.table.hasCaughtUp($0) && groups[$0] != nil }
-    if trustsProgress, waitingForProgress.isEmpty { requestProgress { _ in } }
+    hub.assumeCaughtUp(session.unproven)
+    session.unproven = laggingGroups.filter(hub.table.isCreated)
   }
 
   private var trustsProgress: Bool {
@@ -168,20 +155,13 @@ final class SharedWatchStream: SharedStream {
       let mayBeLate: Bool =
         session.lastTimeout.map { link.loop.now - $0 < Limits.GRPCProxy.lateProgressTime } ?? false
       session.progressReplies = mayBeLate ? session.progressReplies + 1 : session.progressRequests
-      if trustsProgress { prove(header) }
+      if trustsProgress { hub.progressed(groups.keys.filter { isCovered($0, by: header) }, header) }
     } else if session.ids.areHonored == true {
       session.lastTimeout = link.loop.now
-      hub.restartWaiting(exchange(&session.awaitingStart, with: []))
+      hub.restartWaiting(groups.keys)
     }
     for done in exchange(&waitingForProgress, with: []) { done(header) }
     sendProgressRequest()
-  }
-
-  private func prove(_ header: ResponseHeader) {
-    // The watches resume from this revision.
-    hub.remember(header)
-    hub.progressed(
-      session.progress, to: header.revision, answeredRequests: session.progressReplies, groups.keys)
   }
 
   // MARK: The stream
@@ -239,9 +219,6 @@ final class SharedWatchStream: SharedStream {
     waitingForNextProgress = waitingForProgress + waitingForNextProgress
     waitingForProgress = []
     session.ids = UpstreamWatchIDs()
-    // The next stream brings these events again.
-    session.delivery = nil
-    session.backlog = []
     // Many clients' own streams must not keep restarting the check.
     if key.client == nil || !hub.isVerifying { hub.verifyHistory() }
     hub.lost(groups.keys)
@@ -251,37 +228,8 @@ final class SharedWatchStream: SharedStream {
   // MARK: Replies
 
   override func received(_ message: ByteSpan) {
-    guard isOpen, let reply = try? WatchResponse(decoding: message) else { return }
+    guard isOpen, var reply = try? WatchResponse(decoding: message) else { return }
     session.reviewsWithoutReply = nil
-    if session.hasBacklog || link.loop.isTurnSpent { session.backlog.append(reply) } else { handle(reply) }
-    // The end of the stream may follow, and this reply would not be repeated.
-    if reply.cancelReason == Mirror.historyChangedReason { finishBacklog() }
-    guard session.hasBacklog else { return }
-    isPaused = true
-    backlogWork.wake()
-  }
-
-  /// The client of an own stream gets the member's status, and must get the replies before it.
-  override func willEnd() { if key.client != nil { finishBacklog() } }
-
-  private func finishBacklog() { while continueBacklog() {} }
-
-  /// Takes one step. Returns true if more are needed.
-  private func continueBacklog() -> Bool {
-    guard isOpen else { return false }
-    if let delivery = session.delivery.take() {
-      session.delivery = hub.continueDelivery(delivery)
-    } else if !session.backlog.isEmpty {
-      let reply: WatchResponse = exchange(&session.backlog[session.backlog.startIndex], with: WatchResponse())
-      if session.backlog.count == 1 { session.backlog = [] } else { session.backlog.removeFirst() }
-      handle(reply)
-    }
-    if !session.hasBacklog { isPaused = false }
-    return session.hasBacklog
-  }
-
-  private func handle(_ reply: WatchResponse) {
-    var reply = reply
     // Go's gRPC proxy makes up such headers, with a revision that may not exist yet.
     if reply.created, reply.header?.clusterID == 0 { reply.header = nil }
     if reply.created { return confirmed(reply) }
@@ -293,7 +241,7 @@ final class SharedWatchStream: SharedStream {
       hub.ended(group, reply)
     } else {
       if !reply.events.isEmpty { route?.connection?.expectEvents() }
-      session.delivery = hub.delivered(group, reply)
+      hub.delivered(group, reply)
       // After old events a watch stands at the last of them, so even an old compaction would end it in a failover.
       if groups[group] != nil, !hub.table.hasCaughtUp(group), trustsProgress, waitingForNextProgress.isEmpty {
         requestProgress { _ in }
@@ -309,11 +257,7 @@ final class SharedWatchStream: SharedStream {
     } else if reply.watchID == -1 || reply.canceled {
       hub.ended(group, reply)
     } else {
-      let subscription = ProgressSubscription(
-        session.progress, earlierRequests: groups[group] ?? .max, createdAt: reply.header?.revision ?? 0)
-      hub.created(group, reply.header, subscription)
-      if !hub.table.hasCaughtUp(group) { session.fresh.append(group) }
-      if hub.table.awaitsStart(group) { session.awaitingStart.insert(group) }
+      hub.created(group, reply.header)
     }
     drained()
   }

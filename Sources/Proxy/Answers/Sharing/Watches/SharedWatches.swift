@@ -17,20 +17,12 @@ package final class SharedWatches: AnswerSource {
   /// Called when the last changes could not be compared with the cluster. Watches go on, as they would at a member.
   package var onUnverifiable: () -> Void = {}
   private var clients: ObjectTable<DownstreamWatch> = ObjectTable()
-  /// The clients that are served only because of an outage.
-  private var outageClients: ObjectTable<DownstreamWatch> = ObjectTable()
   private(set) var table = WatchTable()
-  private var owners: ShardedDictionary<WatchTable.WatcherID, any WatchOwner> = ShardedDictionary()
-  /// Watchers of streams that have ended. Deferred work removes those for which their turn has no time.
-  private var departed: [WatchTable.WatcherID] = []
-  let steps: StepQueue
-  private let permissions: PermissionChecks
-  /// How often anonymous clients have lost their access. A check of permissions is void if this has changed since it began.
-  private(set) var accessLosses: Int = 0
+  private var owners: [WatchTable.WatcherID: any WatchOwner] = [:]
   private var lastClient: WatchTable.ClientID = 0
   private var streams: [SharedWatchStream.Key: SharedWatchStream] = [:]
   /// The stream of each group that the mirror does not serve.
-  private var streamOfGroup: ShardedDictionary<WatchTable.GroupID, SharedWatchStream> = ShardedDictionary()
+  private var streamOfGroup: [WatchTable.GroupID: SharedWatchStream] = [:]
   /// Serves the watches that the mirror covers. Nil without a mirror.
   private(set) var mirrored: MirroredWatches?
   /// The newest header of a member, for replies of the proxy's own.
@@ -55,8 +47,6 @@ package final class SharedWatches: AnswerSource {
 
   package init(_ link: ClusterLink, mirror: MirrorHost?) {
     self.link = link
-    steps = StepQueue(link.loop)
-    permissions = PermissionChecks(link)
     members = MemberStates(link.members, link.client.settings, lane: .calls)
     mirrored = mirror.map { MirroredWatches(self, $0) }
     link.order.onRegression = { [weak self] in if self?.isVerifying == false { self?.verifyHistory() } }
@@ -68,7 +58,7 @@ package final class SharedWatches: AnswerSource {
 
   /// Advances the positions, and moves watches to where they are best served.
   private func review() {
-    for client in outageClients.values { client.checkPass() }
+    if mirrored != nil { for client in clients.values { client.checkPass() } }
     mirrored?.review()
     returnToMirror()
     for stream in streams.values {
@@ -110,32 +100,12 @@ package final class SharedWatches: AnswerSource {
     lastClient += 1
     let client = DownstreamWatch(call, self, id: lastClient, pass: pass)
     (clients[ObjectIdentifier(client)], call.answer) = (client, client)
-    if pass != nil { reviewPass(of: client) }
     return true
   }
 
-  /// Calls the client's `checkPass` at each review.
-  func reviewPass(of client: DownstreamWatch) { outageClients[ObjectIdentifier(client)] = client }
-
-  /// The client must ignore its watchers from now on.
-  func left(_ client: DownstreamWatch, watchers: [WatchTable.WatcherID]) {
+  func left(_ client: DownstreamWatch) {
     clients[ObjectIdentifier(client)] = nil
-    outageClients[ObjectIdentifier(client)] = nil
     if clients.isEmpty { mirrored?.clock.stop() }
-    let isUnderWay: Bool = !departed.isEmpty
-    departed += watchers
-    while !departed.isEmpty, !link.loop.isTurnSpent { _ = removeDeparted(Limits.GRPCProxy.watchersPerStep) }
-    guard !isUnderWay, !departed.isEmpty else { return }
-    steps.append { [weak self] in self?.removeDeparted(Limits.GRPCProxy.watchersPerStep) ?? false }
-  }
-
-  /// Returns true if more remain.
-  private func removeDeparted(_ count: Int) -> Bool {
-    for _ in 0..<count {
-      guard let id = departed.popLast() else { return false }
-      cancel(id)
-    }
-    return !departed.isEmpty
   }
 
   package func drain(_ done: @escaping () -> Void) {
@@ -162,9 +132,9 @@ package final class SharedWatches: AnswerSource {
 
   /// Checks that an anonymous client may watch these keys.
   func checkRight(to keys: KeyRange, _ done: @escaping (ReadRights.Verdict) -> Void) {
-    guard let mirrored else { return permissions.check(keys, done) }
-    mirrored.host.checkRight(to: keys) { [permissions] isAllowed in
-      if isAllowed { done(.allowed) } else { permissions.check(keys, done) }
+    guard let mirrored else { return link.askPermission(toWatch: keys, done) }
+    mirrored.host.checkRight(to: keys) { [link] isAllowed in
+      if isAllowed { done(.allowed) } else { link.askPermission(toWatch: keys, done) }
     }
   }
 
@@ -210,8 +180,6 @@ package final class SharedWatches: AnswerSource {
     owners[id] = owner
     adopt(id)
     perform(effects)
-    // Otherwise clients could come and go faster than their watchers are removed.
-    _ = removeDeparted(1)
   }
 
   package func cancel(_ id: WatchTable.WatcherID) {
@@ -266,7 +234,6 @@ package final class SharedWatches: AnswerSource {
 
   package func dropState(_ reason: StateLoss) {
     if case .anonymousRefused(let refusal) = reason {
-      accessLosses += 1
       mirrored?.clock.stop()
       endAll(refusal)
     }
@@ -298,9 +265,7 @@ package final class SharedWatches: AnswerSource {
       if asked != nil { remember(header) }
       let holds: Bool = watchers().allSatisfy { id in
         guard let group = table.activeGroup(of: id), streamOfGroup[group] === asked else { return false }
-        let position: Int64 = table.position(of: id)
-        let isCovered: Bool = asked?.isCovered(group, by: header) ?? (position >= header.revision)
-        return isCovered && position <= header.revision
+        return asked?.isCovered(group, by: header) != false && table.position(of: id) <= header.revision
       }
       done(holds ? header : nil)
     }
@@ -326,9 +291,9 @@ package final class SharedWatches: AnswerSource {
 
   // MARK: Events of members
 
-  func created(_ group: WatchTable.GroupID, _ header: ResponseHeader?, _ subscription: ProgressSubscription) {
+  func created(_ group: WatchTable.GroupID, _ header: ResponseHeader?) {
     remember(header)
-    perform(table.created(group, at: header?.revision ?? 0, subscription))
+    perform(table.created(group, at: header?.revision ?? 0))
   }
 
   func ended(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
@@ -337,54 +302,34 @@ package final class SharedWatches: AnswerSource {
     perform([.close(group)] + table.ended(group, compacted: reply.compactRevision), reply: reply)
   }
 
-  /// A message that some watchers of its group still have to get.
-  struct Delivery {
-    let group: WatchTable.GroupID
-    let events: SharedEvents
-  }
-
-  /// Takes the first step of a fan-out. The source must pass a result to `continueDelivery` or `abandon` before it reports anything else.
-  func delivered(_ group: WatchTable.GroupID, _ reply: WatchResponse) -> Delivery? {
+  func delivered(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
     remember(reply.header)
-    let delivery = Delivery(group: group, events: SharedEvents(reply))
-    let count: Int = delivery.events.watchersPerStep
-    guard let event = reply.events.last else {
-      return perform(table.progressed(group, to: reply.header?.revision ?? 0, count: count), of: delivery)
+    if reply.events.isEmpty {
+      return perform(table.progressed(group, to: reply.header?.revision ?? 0), reply: reply)
     }
-    rememberChange(event)
+    if let event = reply.events.last { rememberChange(event) }
     let revisions = reply.events.map { $0.kv?.modRevision ?? 0 }
     // The mirror must not show an older state to a client that has seen this event.
     if mirrored != nil { link.order.saw(revisions.last ?? 0) }
     // A Go member names its current revision even if more events are to follow. The mirror does not.
     let complete: Int64 = mirrored?.serves(group) == true ? reply.header?.revision ?? 0 : 0
-    return perform(table.events(group, at: revisions, complete: complete, count: count), of: delivery)
+    let effects = table.events(group, at: revisions, complete: complete)
+    let shared = effects.count { if case .deliver = $0 { true } else { false } }
+    if shared > 1 { coalescedEvents += UInt64(shared - 1) }
+    perform(effects, delivery: SharedEvents(reply))
   }
 
-  /// Returns nil after the last step.
-  func continueDelivery(_ delivery: Delivery) -> Delivery? {
-    perform(table.continueFanOut(delivery.group, count: delivery.events.watchersPerStep), of: delivery)
+  /// A member has replied to a progress request for the stream of these watches.
+  func progressed(_ groups: some Sequence<WatchTable.GroupID>, _ header: ResponseHeader) {
+    // The next history check must verify this revision, because the watches resume from it.
+    remember(header)
+    advance(groups, to: header.revision)
   }
 
-  func abandon(_ delivery: Delivery) { table.abandonFanOut(delivery.group) }
-
-  private func perform(_ effects: [WatchTable.Effect], of delivery: Delivery) -> Delivery? {
-    for case .deliver in effects where exchange(&delivery.events.hasReceiver, with: true) {
-      coalescedEvents += 1
-    }
-    perform(effects, reply: delivery.events.reply, delivery: delivery.events)
-    return table.isFanningOut(delivery.group) ? delivery : nil
+  /// These watches have delivered every event up to the revision.
+  func advance(_ groups: some Sequence<WatchTable.GroupID>, to revision: Int64) {
+    for group in groups { table.advance(group, to: revision) }
   }
-
-  /// A source has answered a request for progress. See `WatchTable.prove`.
-  func progressed(
-    _ source: SourceProgress, to revision: Int64, answeredRequests: Int,
-    _ groups: some Sequence<WatchTable.GroupID>
-  ) {
-    table.prove(source, to: revision, answeredRequests: answeredRequests, groups)
-  }
-
-  /// This watch has delivered every event up to the revision.
-  func advance(_ group: WatchTable.GroupID, to revision: Int64) { table.advance(group, to: revision) }
 
   func assumeCaughtUp(_ groups: [WatchTable.GroupID]) { for group in groups { table.assumeCaughtUp(group) } }
 
@@ -397,11 +342,11 @@ package final class SharedWatches: AnswerSource {
     for owner in uniqueOwners(of: groups) { owner.watchInterrupted() }
   }
 
-  var informsClients: Bool { owners.entries.contains { $0.value.informsClients } }
+  var informsClients: Bool { owners.values.contains { $0.informsClients } }
 
   /// Ends every watch that informs clients: they have lost the right to watch.
   func endAll(_ refusal: RPCStatus, ownToo: Bool = false) {
-    end(owners.entries.filter { $0.value.informsClients || ownToo }.map(\.key).sorted(), refusal)
+    end(owners.filter { $0.value.informsClients || ownToo }.keys.sorted(), refusal)
   }
 
   private func end(_ watchers: [WatchTable.WatcherID], _ status: RPCStatus) {
@@ -455,39 +400,28 @@ package final class SharedWatches: AnswerSource {
   /// The mirror serves these watches no longer. They go on at a member, where they stand.
   func moveToMembers(_ groups: [WatchTable.GroupID]) {
     table.lost(groups)
-    steps.forEach(of: groups) { [weak self] some in
-      for group in some {
-        self?.mirrored?.removeWatcher(of: group)
-        self?.createAtMember(group)
-      }
-    }
+    for group in groups { createAtMember(group) }
   }
 
   private func createAtMember(_ group: WatchTable.GroupID) {
     guard let range = table.range(of: group) else { return }
     let stream: SharedWatchStream = stream(for: range)
     streamOfGroup[group] = stream
-    mirrored?.noteAtMember(group, range)
     stream.create(group)
   }
 
   /// A watch that is still catching up may have left the mirror because of its next event, so it stays while members can serve it.
   func returnToMirror() {
-    steps.forEach(of: mirrored?.returnCandidates ?? []) { [weak self] in self?.returnToMirror($0) }
-  }
-
-  private func returnToMirror(_ groups: ArraySlice<WatchTable.GroupID>) {
     guard let mirrored else { return }
     let isOutage: Bool = !link.members.table.reachesLeader
-    let returning: [WatchTable.GroupID] = groups.filter { group in
+    let returning: [WatchTable.GroupID] = streamOfGroup.keys.filter { group in
       guard isOutage || table.hasCaughtUp(group), let range = table.range(of: group) else { return false }
       return mirrored.canServe(range, start: table.start(of: group))
     }
     perform(table.reopen(returning))
   }
 
-  /// The next history check verifies this revision.
-  func remember(_ header: ResponseHeader?) {
+  private func remember(_ header: ResponseHeader?) {
     guard let header, header.clusterID != 0 else { return }
     let revision = max(header.revision, memberHeader.revision)
     memberHeader = header

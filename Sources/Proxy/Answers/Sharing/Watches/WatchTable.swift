@@ -7,10 +7,6 @@ import EtcdBase
 /// read leaves its group, and later joins another one where it stood.
 ///
 /// A group's `next` is its only position. Events and every proof of progress advance it, and the group resumes from it wherever it moves.
-///
-/// A *fan-out* passes one message to the watchers of a group, in as many steps as needed. The group advances only with the last step, and
-/// each watcher as it is served. So watchers may join and leave between the steps, and a fan-out may be abandoned without a gap or a repetition.
-/// The source must finish or abandon it before it reports anything else about the group.
 package struct WatchTable {
   /// Where a watch may be served, from the most shared place to the least.
   enum Source: Hashable, Comparable {
@@ -21,15 +17,13 @@ package struct WatchTable {
     case own(ClientID)
   }
 
-  struct Range: ShardKey {
+  struct Range: Hashable {
     var keys: KeyRange
     /// The watch ends when the member knows no leader. Such watches have a stream of their own.
     var requiresLeader: Bool
     var source: Source = .any
     /// What the member sends. By default, that is enough for every watcher.
     var selection: SharedEvents.Selection = .previousPair
-
-    var shardNumber: Int { keys.key.reduce(0) { $0 &* 31 &+ Int($1) } }
   }
   /// Identifies a client's stream. The proxy's own watchers have 0.
   typealias ClientID = Int
@@ -66,73 +60,28 @@ package struct WatchTable {
   }
   private struct Group {
     var range: Range
-    /// The position, except for the latest proof of the source.
-    var known: Position
-    /// Set while the watch exists at a source.
-    var subscription: ProgressSubscription?
+    /// The lowest revision not delivered yet; 0 until the member tells the current one.
+    var next: Int64
     var isCreated = false
     /// The group has delivered everything up to now, so a watcher that starts now may join.
     var isCurrent: Bool
+    /// The same, but since the watch was last created.
+    var hasCaughtUp: Bool = false
     /// The watch is requested without a start revision, in the hope that the member is still at the revision before `next`.
     var startsNow: Bool = false
     /// It was requested from the revision after the member's own.
     var awaitsStart: Bool = false
     /// The member's revision when it created the watch.
     var createdAt: Int64 = 0
-    var watchers: Set<WatcherID> = []
-
-    var position: Position {
-      get {
-        var position: Position = known
-        if let revision = subscription?.provenRevision { position.advance(to: revision) }
-        return position
-      }
-      set {
-        known = newValue
-        subscription?.markSeen()
-      }
-    }
-    var next: Int64 { position.next }
-
-    mutating func keepPosition() {
-      let proven: Position = position
-      position = proven
-    }
-
-    mutating func leaveSource() {
-      position.hasCaughtUp = false
-      subscription = nil
-      isCreated = false
-    }
-  }
-  private struct Position {
-    /// The lowest revision not delivered yet; 0 until the member tells the current one.
-    var next: Int64
     /// The highest revision that the member has named for this watch.
     var shown: Int64 = 0
-    /// The group has delivered everything, at some time since the watch was last created.
-    var hasCaughtUp: Bool = false
-
-    mutating func advance(to revision: Int64) {
-      next = max(next, revision &+ 1)
-      shown = max(shown, revision)
-      hasCaughtUp = true
-    }
-  }
-  private struct FanOut {
-    /// Those of the events. A progress notification has none.
-    let revisions: [Int64]
-    /// With this message, the group has everything up to here.
-    let complete: Int64
-    var unserved: ArraySlice<WatcherID>
+    var watchers: Set<WatcherID> = []
   }
 
-  private var watchers: ShardedDictionary<WatcherID, Watcher> = ShardedDictionary()
-  private var groups: ShardedDictionary<GroupID, Group> = ShardedDictionary()
+  private var watchers: [WatcherID: Watcher] = [:]
+  private var groups: [GroupID: Group] = [:]
   /// Oldest first.
-  private var byRange: ShardedDictionary<Range, [GroupID]> = ShardedDictionary()
-  /// Those that need further steps.
-  private var fanOuts: [GroupID: FanOut] = [:]
+  private var byRange: [Range: [GroupID]] = [:]
   private var lastWatcher = 0
   private var lastGroup: GroupID = 0
 
@@ -157,12 +106,10 @@ package struct WatchTable {
   }
   func range(ofWatcher id: WatcherID) -> Range? { watchers[id]?.range }
   func isPaused(_ id: WatcherID) -> Bool { watchers[id]?.group == nil }
-  func hasCaughtUp(_ id: GroupID) -> Bool { groups[id]?.position.hasCaughtUp ?? false }
+  func hasCaughtUp(_ id: GroupID) -> Bool { groups[id]?.hasCaughtUp ?? false }
   /// Where the group's watch starts if it is created now.
   func start(of id: GroupID) -> Int64 { groups[id]?.next ?? 0 }
   func startsNow(_ id: GroupID) -> Bool { groups[id]?.startsNow ?? false }
-  func awaitsStart(_ id: GroupID) -> Bool { groups[id]?.awaitsStart ?? false }
-  func isFanningOut(_ id: GroupID) -> Bool { fanOuts[id] != nil }
   func isCreated(_ id: GroupID) -> Bool { groups[id]?.isCreated ?? false }
 
   // MARK: Watchers
@@ -189,7 +136,6 @@ package struct WatchTable {
     if let joined = group(for: watcher.range, watcher.next) {
       watchers[id]?.group = joined
       groups[joined]?.watchers.insert(id)
-      fanOuts[joined]?.unserved.append(id)
       return groups[joined]?.isCreated == true ? announce(id) : []
     }
     return open(watcher.range, from: watcher.next, for: [id])
@@ -197,8 +143,7 @@ package struct WatchTable {
 
   private mutating func open(_ range: Range, from start: Int64, for members: Set<WatcherID>) -> [Effect] {
     lastGroup += 1
-    groups[lastGroup] = Group(
-      range: range, known: Position(next: start), isCurrent: start == 0, watchers: members)
+    groups[lastGroup] = Group(range: range, next: start, isCurrent: start == 0, watchers: members)
     byRange[range, default: []].append(lastGroup)
     for id in members { watchers[id]?.group = lastGroup }
     return [.open(lastGroup, start: start)]
@@ -207,7 +152,7 @@ package struct WatchTable {
   private mutating func announce(_ id: WatcherID) -> [Effect] {
     guard let watcher = watchers[id], let id2 = watcher.group, let group = groups[id2] else { return [] }
     // A group replays older events after a failover. A watcher that starts now gets only those after the revision that it is told.
-    let revision: Int64 = max(group.position.shown, watcher.now)
+    let revision: Int64 = max(group.shown, watcher.now)
     if watcher.next == 0 { watchers[id]?.next = max(group.next, revision &+ 1) }
     if watcher.wasCreated { return [] }
     watchers[id]?.wasCreated = true
@@ -236,11 +181,8 @@ package struct WatchTable {
 
   private mutating func drop(_ id: GroupID) -> [Effect] {
     guard let group = groups.removeValue(forKey: id) else { return [] }
-    fanOuts[id] = nil
-    if var others: [GroupID] = byRange.removeValue(forKey: group.range), others.count > 1 {
-      others.removeAll { $0 == id }
-      byRange[group.range] = others
-    }
+    byRange[group.range]?.removeAll { $0 == id }
+    if byRange[group.range]?.isEmpty == true { byRange[group.range] = nil }
     return [.close(id)]
   }
 
@@ -285,24 +227,18 @@ package struct WatchTable {
   // MARK: Events of members
 
   /// The member created the watch. Its store was at `revision`, which is 0 if the member has not told it.
-  mutating func created(_ id: GroupID, at revision: Int64, _ subscription: ProgressSubscription? = nil)
-    -> [Effect]
-  {
+  mutating func created(_ id: GroupID, at revision: Int64) -> [Effect] {
     guard let group = groups[id] else { return [] }
-    let start: Int64 = group.next
-    if group.startsNow, revision == 0 || revision >= start { return replace(id, from: start) }
-    var created: Group = group
-    created.isCreated = true
-    created.createdAt = revision
-    created.position.shown = max(group.position.shown, revision)
-    created.startsNow = false
-    created.awaitsStart = start > revision && !group.startsNow
-    if start == 0 { created.position.next = revision &+ 1 }
-    created.subscription = subscription
-    groups[id] = created
-    if start == 0 || revision > 0 && start > revision { caughtUp(id) }
+    if group.startsNow, revision == 0 || revision >= group.next { return replace(id, from: group.next) }
+    groups[id]?.isCreated = true
+    groups[id]?.createdAt = revision
+    groups[id]?.shown = max(group.shown, revision)
+    groups[id]?.startsNow = false
+    groups[id]?.awaitsStart = group.next > revision && !group.startsNow
+    if group.next == 0 { groups[id]?.next = revision &+ 1 }
+    if group.next == 0 || revision > 0 && group.next > revision { caughtUp(id) }
     let announced: [Effect] = group.watchers.sorted().flatMap { announce($0) }
-    guard revision > 0, start > 0, start - 1 > revision else { return announced }
+    guard revision > 0, group.next > 0, group.next - 1 > revision else { return announced }
     // A watch of a future revision would withhold events from watchers that join it, and progress from its whole stream. So it starts
     // again from now, and its watchers skip what is too early for them.
     return announced + replace(id, from: revision + 1)
@@ -329,11 +265,11 @@ package struct WatchTable {
   }
 
   /// For an upstream that cannot prove progress. It does not make the watch current.
-  mutating func assumeCaughtUp(_ id: GroupID) { if isCreated(id) { groups[id]?.position.hasCaughtUp = true } }
+  mutating func assumeCaughtUp(_ id: GroupID) { if isCreated(id) { groups[id]?.hasCaughtUp = true } }
 
   private mutating func caughtUp(_ id: GroupID) {
     groups[id]?.isCurrent = true
-    groups[id]?.position.hasCaughtUp = true
+    groups[id]?.hasCaughtUp = true
   }
 
   /// The member refused the watch or ended it, after a compaction at `revision` or for another reason.
@@ -360,79 +296,41 @@ package struct WatchTable {
     return effects
   }
 
-  /// The member sent events of these revisions, in rising order. Begins their fan-out with at most `count` watchers.
+  /// The member sent events of these revisions, in rising order.
   ///
   /// - Parameter complete: the source has proven that no other event up to this revision is missing.
-  mutating func events(_ id: GroupID, at revisions: [Int64], complete: Int64 = 0, count: Int = .max) -> [Effect]
-  {
-    guard let last = revisions.last, let shown = groups[id]?.position.shown else { return [] }
-    groups[id]?.position.shown = max(shown, last, complete)
-    return beginFanOut(id, revisions, complete: max(last, complete), count: count)
-  }
-
-  /// The member has sent a progress notification for this watch. Begins its fan-out with at most `count` watchers.
-  mutating func progressed(_ id: GroupID, to revision: Int64, count: Int = .max) -> [Effect] {
-    beginFanOut(id, [], complete: revision, count: count)
-  }
-
-  private mutating func beginFanOut(_ id: GroupID, _ revisions: [Int64], complete: Int64, count: Int)
-    -> [Effect]
-  {
-    guard let members: [WatcherID] = groups[id]?.watchers.sorted() else { return [] }
-    fanOuts[id] = FanOut(revisions: revisions, complete: complete, unserved: members[...])
-    return continueFanOut(id, count: count)
-  }
-
-  mutating func continueFanOut(_ id: GroupID, count: Int) -> [Effect] {
-    guard var fanOut: FanOut = fanOuts.removeValue(forKey: id) else { return [] }
-    let served: Int = min(count, fanOut.unserved.count)
-    let effects: [Effect] = fanOut.unserved.prefix(served).compactMap { serve($0, of: id, fanOut) }
-    fanOut.unserved.removeFirst(served)
-    guard fanOut.unserved.isEmpty else {
-      fanOuts[id] = fanOut
-      return effects
-    }
-    if let last: Int64 = fanOut.revisions.last {
-      groups[id]?.position.next = fanOut.complete + 1
-      if wasCreated(id, before: last) { caughtUp(id) }
-    } else {
-      advance(id, to: fanOut.complete)
-      caughtUp(id)
+  mutating func events(_ id: GroupID, at revisions: [Int64], complete: Int64 = 0) -> [Effect] {
+    guard let group = groups[id], let last = revisions.last else { return [] }
+    groups[id]?.next = max(last, complete) + 1
+    groups[id]?.shown = max(group.shown, last, complete)
+    if last > group.createdAt { caughtUp(id) }
+    var effects: [Effect] = []
+    for watcher in group.watchers.sorted() {
+      guard let next = watchers[watcher]?.next, next <= last else { continue }
+      watchers[watcher]?.next = last + 1
+      effects.append(.deliver(watcher, first: revisions.firstIndex { $0 >= next } ?? 0))
     }
     return effects + merge(id)
   }
 
-  private mutating func serve(_ id: WatcherID, of group: GroupID, _ fanOut: FanOut) -> Effect? {
-    guard let watcher = watchers[id], watcher.group == group else { return nil }
-    guard let last: Int64 = fanOut.revisions.last else {
-      return watcher.wantsProgress && position(of: id) <= fanOut.complete ? .progress(id) : nil
+  /// The member has sent a progress notification for this watch.
+  mutating func progressed(_ id: GroupID, to revision: Int64) -> [Effect] {
+    let wanting = groups[id]?.watchers.sorted().filter {
+      watchers[$0]?.wantsProgress == true && position(of: $0) <= revision
     }
-    guard watcher.next <= last else { return nil }
-    watchers[id]?.next = last + 1
-    return .deliver(id, first: fanOut.revisions.firstIndex { $0 >= watcher.next } ?? 0)
+    advance(id, to: revision)
+    caughtUp(id)
+    return (wanting ?? []).map { .progress($0) } + merge(id)
   }
-
-  mutating func abandonFanOut(_ id: GroupID) { fanOuts[id] = nil }
 
   /// Every event up to `revision` has been delivered, so a compaction up to there no longer ends the watchers.
   ///
   /// This never merges the group, so its watchers still get their events if the member has reported progress too early.
   mutating func advance(_ id: GroupID, to revision: Int64) {
-    if isCreated(id) { groups[id]?.position.advance(to: revision) }
-  }
-
-  /// The same for all groups that this answer of a source covers.
-  ///
-  /// - Parameter ids: all groups of the source. They are visited only if its revision has fallen, as a mirror's does in an outage.
-  mutating func prove(
-    _ source: SourceProgress, to revision: Int64, answeredRequests: Int, _ ids: some Sequence<GroupID>
-  ) {
-    if revision < source.revision || answeredRequests < source.answeredRequests {
-      for id in ids { groups[id]?.keepPosition() }
-    }
-    source.revision = revision
-    source.answeredRequests = answeredRequests
-    source.proofs += 1
+    guard let group = groups[id], group.isCreated else { return }
+    groups[id]?.next = max(group.next, revision &+ 1)
+    groups[id]?.shown = max(group.shown, revision)
+    groups[id]?.hasCaughtUp = true
   }
 
   func wasCreated(_ id: GroupID, before revision: Int64) -> Bool {
@@ -450,7 +348,6 @@ package struct WatchTable {
       watchers[watcher]?.group = older
     }
     groups[older]?.watchers.formUnion(group.watchers)
-    fanOuts[older]?.unserved += group.watchers.sorted()
     return drop(id)
   }
 
@@ -465,8 +362,8 @@ package struct WatchTable {
   /// These watches no longer exist at their source, and will be created again where they stand.
   mutating func lost(_ ids: some Sequence<GroupID>) {
     for id in ids {
-      groups[id]?.leaveSource()
-      fanOuts[id] = nil
+      groups[id]?.isCreated = false
+      groups[id]?.hasCaughtUp = false
     }
   }
 }

@@ -227,7 +227,6 @@ extension Result {
     gate.requiresTLS = true
     for remaining in [2, 1] {
       site.server.tick(at: site.loop.now)
-      while site.loop.runDeferred() {}
       #expect(site.server.connectionCount == remaining)
     }
     try site.run { plain.result != nil }

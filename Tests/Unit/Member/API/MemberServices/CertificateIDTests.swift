@@ -114,16 +114,6 @@ import Testing
     #expect(read(edge, claim: claim).contains(RPCStatus.proxyCertificateRevoked.message))
   }
 
-  @Test func `a proxy's watch for a user ends when that user becomes root`() {
-    let (client, created) = send(edge, "Etcd-User shop;1", "/v3/watch", #"{"create_request":{"key":"YQ=="}}"#)
-    #expect(created.contains("created") && !created.contains("canceled"))
-    apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: "shop", role: "root")))
-    apply(.put(PutRequest(key: "a".bytes)))
-    bench.endTurn()
-    let rest: String = String(utf8: client.output())
-    #expect(rest.contains("root role") && !rest.contains("events"))
-  }
-
   @Test func `a lagging member catches up before it refuses a new certificate`() {
     bench.replica.memberCount = 3
     bench.replica.heldReads = []

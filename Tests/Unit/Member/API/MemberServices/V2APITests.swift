@@ -102,69 +102,6 @@ private final class V2Bench {
     #expect(bench.replica.stateMachine.v2.watcherCount == 0)
   }
 
-  /// Clients that have each sent this request.
-  private func crowd(_ count: Int, _ target: String) -> [MemoryClient] {
-    (0..<count).map { _ in
-      let client = MemoryClient(server.connection.context.handler)
-      client.send("GET \(target) HTTP/1.1\r\nHost: h\r\n\r\n".bytes)
-      return client
-    }
-  }
-
-  private func finishDeferredWork() {
-    for _ in 0..<100_000 { if !bench.api.loop.runDeferred() { return } }
-    Issue.record("the deferred work does not end")
-  }
-
-  @Test func `equal listings are printed once, and none is older than its request`() throws {
-    let tree = bench.api.tree
-    for number in 0..<100 { _ = try tree.set("/1/d/\(number)", value: "x") }
-    let early = crowd(20, "/v2/keys/d")
-    _ = try tree.set("/1/d/new", value: "x")
-    let late = crowd(20, "/v2/keys/d?quorum=true&sorted=true")
-    finishDeferredWork()
-    let expected = String(utf8: try tree.get("/1/d").clientLine())
-    for reply in (early + late).map({ MemoryClient.Reply($0.output()) }) {
-      #expect(reply.body == expected && reply.head.contains("X-Etcd-Index: \(tree.index)\r\n"), "\(reply.head)")
-    }
-    _ = try tree.set("/1/elsewhere", value: "x")
-    let again = server.request("GET", "/v2/keys/d")
-    #expect(again.body == expected && again.head.contains("X-Etcd-Index: \(tree.index)\r\n"), "\(again.head)")
-    #expect(bench.api.listings.printCount == 1 && bench.api.metrics.requests["GET"]?.durations.count == 21)
-    _ = try tree.delete("/1/d/new")
-    let last = crowd(1, "/v2/keys/d")[0]
-    finishDeferredWork()
-    #expect(MemoryClient.Reply(last.output()).body == String(utf8: try tree.get("/1/d").clientLine()))
-  }
-
-  @Test func `a crowd of watchers is woken as deferred work`() {
-    let watchers = crowd(200, "/v2/keys/a?wait=true")
-    _ = server.form("PUT", "/v2/keys/a", "value=1")
-    bench.api.deliverEvents()
-    #expect(bench.api.tree.watcherCount >= 200 - Limits.V2.stepWatchers)
-    finishDeferredWork()
-    #expect(watchers.allSatisfy { String(utf8: $0.output()).contains(#""value":"1""#) })
-  }
-
-  @Test func `a watch that has lost its permission gets no event, even before the review reaches it`() throws {
-    let watchers = crowd(200, "/v2/keys/a?wait=true")
-    _ = try bench.api.tree.set("/2/enabled", value: "true")
-    _ = try bench.api.tree.set("/1/a", value: "secret")
-    bench.api.deliverEvents()
-    finishDeferredWork()
-    let replies = watchers.map { String(utf8: $0.output()) }
-    #expect(replies.allSatisfy { !$0.contains("secret") && $0.hasSuffix("0\r\n\r\n") })
-  }
-
-  @Test func `events that no watcher wants do not pile up beyond the limit`() throws {
-    let tree = bench.api.tree
-    for _ in 0..<2_000 { _ = try tree.watch("/1/a", recursive: false, stream: false, since: 1_000_000) }
-    for _ in 0..<(Limits.V2.owedDeliveries / 2_000 + 3) { _ = try tree.set("/1/a", value: "x") }
-    #expect(tree.isOverrun)
-    bench.api.deliverEvents()
-    #expect(!tree.isOverrun && tree.watcherCount == 2_000)
-  }
-
   @Test func `a full disk refuses writes and still takes deletions`() {
     _ = server.form("PUT", "/v2/keys/a", "value=1")
     bench.replica.refusesWrites = true

@@ -49,7 +49,7 @@ final class LoneReplica {
         while !replica.output.isEmpty { write() }
         while let entry = replica.applyNext(now: now) { entry.caller?.applied(entry.applied.result) }
       }
-    } while replica.continueExpiry(now: now) || replica.hasWork
+    } while replica.hasWork
   }
 
   func write() {

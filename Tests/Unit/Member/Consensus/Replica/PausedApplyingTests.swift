@@ -31,7 +31,6 @@ import Testing
         if count == limit { replica.pauseApplying(now: now) }
       }
     }
-    replica.endBurstIfIdle()
     _ = replica.continueDeletions()
     return count
   }

@@ -89,8 +89,7 @@ final class ThreeReplicas {
       while let entry = replica.applyNext(now: now) { entry.caller?.applied(entry.applied.result) }
     }
     carryOut(replica)
-    while replica.continueExpiry(now: now) {}
-    return isBusy || replica.hasWork
+    return isBusy
   }
 
   private func carryOut(_ replica: Replica) {

@@ -133,7 +133,7 @@ extension Lessor {
 
   @Test func `the deadlines of renewed leases are checked in slices`() throws {
     let lessor = lessor()
-    let renewed = Int64(Limits.Lease.deadlinesPerStep)
+    let renewed = Int64(Limits.Lease.deadlinesPerTurn)
     for id in 1...renewed + 1 { _ = try lessor.grant(LeaseID(id), ttl: 2, now: at(0)) }
     for id in 1...renewed { lessor.renew(LeaseID(id), now: at(1)) }
     #expect(lessor.expiring(now: at(2)).isEmpty && lessor.hasExpiring)

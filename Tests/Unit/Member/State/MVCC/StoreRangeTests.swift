@@ -297,35 +297,6 @@ private func chunked(_ test: TestStore, _ request: RangeRequest, between: () -> 
   #expect(error?.code == .resourceExhausted)
 }
 
-@Test func `a limit keeps the beginning of the whole order, ties too, and holds no other rows`() throws {
-  var random = SeededRandom(seed: 3)
-  let test = TestStore()
-  for _ in 0..<100 {
-    let puts = Set((0..<5).map { _ in "k\(random.below(200))" }).sorted().map {
-      RequestOp(request: .requestPut(PutRequest(key: $0.bytes, value: "\(random.below(12))".bytes)))
-    }
-    _ = try test.txn(TxnRequest(success: puts))
-  }
-  for target: RangeRequest.SortTarget in [.key, .version, .create, .mod, .value] {
-    for order: RangeRequest.SortOrder in [.ascend, .descend] where target != .key || order == .descend {
-      for (limit, since): (Int, Int64) in [(1, 1), (10, 1), (60, 50), (30, 99)] {
-        var asked = request { $0.sortTarget = target }
-        asked.sortOrder = order
-        asked.minModRevision = since
-        var expected = try test.range(asked)
-        expected.more = expected.kvs.count > limit
-        expected.kvs = Array(expected.kvs.prefix(limit))
-        asked.limit = Int64(limit)
-        #expect(try test.range(asked) == expected)
-        expected.header?.memberID = 7
-        #expect(try RangeResponse(decoding: sliced(test, asked) {}) == expected)
-        #expect(
-          try RangeComputation(store: test.store, request: asked, header: ResponseHeader()).heldRows == limit)
-      }
-    }
-  }
-}
-
 @Test func `a sliced sort gives what sorting at once gives, and keeps equal things in order`() {
   var random = SeededRandom(seed: 4)
   for count in [0, 1, 255, 256, 257, 1_000, 5_000] {

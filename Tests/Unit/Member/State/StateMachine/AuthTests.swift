@@ -314,7 +314,7 @@ private final class Replica {
   private func restricted(by changes: [InternalRaftRequest.Body]) -> [String] {
     let before: UInt64 = auth.revision
     for change in changes { #expect(replica.refusal(change) == nil) }
-    let answers = ["root", "u", "unknown"].map { (name: $0, revision: auth.restrictedAt(user: $0)) }
+    let answers = ["root", "u", "unknown"].map { (name: $0, revision: auth.restrictions.revision(of: $0)) }
     #expect(answers.allSatisfy { $0.revision <= auth.revision })
     return answers.filter { $0.revision > before }.map(\.name)
   }
@@ -340,15 +340,6 @@ private final class Replica {
     #expect(restricted(by: additions).isEmpty)
   }
 
-  @Test func `what a role has lost does not restrict its later users`() {
-    let changes: [InternalRaftRequest.Body] = [
-      .authUserAdd(AuthUserAddRequest(name: "unknown", password: "x")),
-      .authRoleRevokePermission(AuthRoleRevokePermissionRequest(role: "r", key: "x".bytes)),
-      .authUserGrantRole(AuthUserGrantRoleRequest(user: "unknown", role: "r")),
-    ]
-    #expect(restricted(by: changes) == ["u"])
-  }
-
   @Test func `a user who is added again stays restricted`() {
     let changes: [InternalRaftRequest.Body] = [
       .authUserDelete(AuthUserDeleteRequest(name: "u")),
@@ -363,9 +354,9 @@ private final class Replica {
 
   @Test(arguments: [false, true])
   func `changes that a member has not seen restrict everybody`(bySnapshot: Bool) {
-    #expect(auth.restrictedAt(user: "u") < auth.revision)
+    #expect(auth.restrictions.revision(of: "u") < auth.revision)
     if bySnapshot { auth.install(replica.backend) } else { replica.restart() }
-    #expect(auth.restrictedAt(user: "u") == auth.revision)
+    #expect(auth.restrictions.revision(of: "u") == auth.revision)
   }
 
   @Test func `a full table restricts everybody`() {
@@ -373,148 +364,5 @@ private final class Replica {
     restrictions.note(Key("u"), at: 2)
     restrictions.note(Key(Bytes(repeating: 1, count: Limits.Auth.restrictionBytes)), at: 3)
     #expect(["u", "unknown"].map(restrictions.revision(of:)) == [3, 3])
-  }
-}
-
-@Suite struct PermissionCacheTests {
-  private let replica: Replica = Replica()
-  private var auth: AuthStore { replica.stateMachine.auth }
-  private static let letters: [Bytes] = "abcdefgh".utf8.map { [$0] }
-
-  init() {
-    replica.prepare()
-    replica.who = Credential(user: "root", revision: .max)
-  }
-
-  private func access(of user: String) -> StandingAccess {
-    auth.standingAccess(of: Credential(user: user, revision: auth.revision))
-  }
-
-  private func readParts(of user: String) -> [KeyIntervals] {
-    if case .limited(let read, _) = access(of: user) { read.parts } else { [] }
-  }
-
-  private func sharesMemory(_ one: KeyIntervals?, _ other: KeyIntervals?) -> Bool {
-    guard let one, let other else { return false }
-    return one.ranges.withUnsafeBufferPointer { first in
-      other.ranges.withUnsafeBufferPointer { $0.baseAddress == first.baseAddress }
-    }
-  }
-
-  @Test func `users share the ranges of a large role, and keep theirs when others change`() {
-    replica.apply(.authRoleAdd(AuthRoleAddRequest(name: "large")))
-    for number in 0..<100 { replica.grant("large", .read, "k\(number)") }
-    replica.apply(.authUserAdd(AuthUserAddRequest(name: "v", password: "x")))
-    for user in ["u", "v"] {
-      replica.apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: user, role: "large")))
-    }
-    let before: [KeyIntervals] = readParts(of: "u")
-    #expect(before.map(\.ranges.count) == [100, 1])
-    #expect(sharesMemory(before.first, readParts(of: "v").first))
-    replica.apply(.authRoleAdd(AuthRoleAddRequest(name: "other")))
-    replica.grant("other", .read, "z")
-    replica.apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: "v", role: "other")))
-    #expect(sharesMemory(before.last, readParts(of: "u").last))
-  }
-
-  @Test func `many small roles are searched as one`() {
-    for number in 0..<50 {
-      replica.apply(.authRoleAdd(AuthRoleAddRequest(name: "r\(number)")))
-      replica.grant("r\(number)", .read, "k\(number)")
-      replica.apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: "u", role: "r\(number)")))
-    }
-    #expect(readParts(of: "u").count == 1)
-  }
-
-  @Test func `a permission can be revoked from a role that is stored out of order`() {
-    let permissions: [Permission] = ["z", "m", "a"].map { Permission(key: $0.bytes) }
-    replica.backend.put(.authRoles, "r".bytes, AuthRole(name: "r".bytes, keyPermission: permissions).encoded())
-    auth.install(replica.backend)
-    #expect(
-      replica.refusal(.authRoleRevokePermission(AuthRoleRevokePermissionRequest(role: "r", key: "z".bytes)))
-        == nil)
-    #expect(readParts(of: "u").flatMap(\.keyRanges).map(\.key) == ["a".bytes, "m".bytes])
-  }
-
-  /// The permissions of a user, read from the rows of the store. Nil if there is no such user.
-  private func storedPermissions(of name: String) throws -> [Permission]? {
-    guard let row = replica.backend.get(.authUsers, name.bytes) else { return nil }
-    return try AuthUser(decoding: row).roles.flatMap { role in
-      try replica.backend.get(.authRoles, role.bytes).map { try AuthRole(decoding: $0).keyPermission } ?? []
-    }
-  }
-
-  private func expectFreshAnswers(for name: String) throws {
-    guard let stored: [Permission] = try storedPermissions(of: name) else {
-      #expect(access(of: name) == .refused(.permissionDenied))
-      return
-    }
-    guard case .limited(let read, let write) = access(of: name) else {
-      Issue.record("\(name) has \(access(of: name))")
-      return
-    }
-    for (cached, granted) in [(read, stored.filter(\.allowsReading)), (write, stored.filter(\.allowsWriting))] {
-      let fresh = KeyIntervals(merging: granted.map { KeyRange($0.key, $0.rangeEnd) })
-      for key in Self.letters {
-        let wrong: [Bytes] = ([[], [0], key + [0]] + Self.letters).filter {
-          cached.contains(key: key, rangeEnd: $0) != fresh.contains(key: key, rangeEnd: $0)
-        }
-        #expect(wrong.isEmpty, "\(name), from \(key)")
-      }
-    }
-  }
-
-  /// As the permissions of a role change in etcd.
-  private static func change(_ list: inout [Permission], granting new: Permission) {
-    if let first = list.firstIndex(where: { $0.key == new.key }), list[first].rangeEnd == new.rangeEnd {
-      list[first] = new
-    } else {
-      list.insert(new, at: list.firstIndex { compareBytes($0.key, new.key) > 0 } ?? list.count)
-    }
-  }
-
-  @Test(arguments: 0..<4)
-  func `cached permissions and stored rows equal a fresh computation after any changes`(seed: Int) throws {
-    var state = UInt64(seed)
-    func pick<Value>(_ values: [Value]) -> Value {
-      state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-      return values[Int(state >> 33) % values.count]
-    }
-    var model: [String: [Permission]] = [:]
-    for _ in 0..<500 {
-      let user: String = pick(["v", "w"])
-      let role: String = pick(["s", "t", "x"])
-      let key: Bytes = pick(Self.letters)
-      let end: Bytes = pick([[], [], [key[0] + 1], [key[0] + 1], [key[0] + 2], key == [0x68] ? [0] : []])
-      switch pick(Array(0..<40)) {
-      case 0: replica.apply(.authUserDelete(AuthUserDeleteRequest(name: user)))
-      case 1:
-        replica.apply(.authRoleDelete(AuthRoleDeleteRequest(role: role)))
-        model[role] = nil
-      case 2: auth.install(replica.backend)
-      case 3...4: replica.apply(.authUserRevokeRole(AuthUserRevokeRoleRequest(name: user, role: role)))
-      case 5...7: replica.apply(.authUserAdd(AuthUserAddRequest(name: user, password: "x")))
-      case 8...11:
-        replica.apply(.authRoleAdd(AuthRoleAddRequest(name: role)))
-        model[role] = model[role] ?? []
-      case 12...17: replica.apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: user, role: role)))
-      case 18...27:
-        replica.apply(
-          .authRoleRevokePermission(AuthRoleRevokePermissionRequest(role: role, key: key, rangeEnd: end)))
-        model[role]?.removeAll { $0.key == key && $0.rangeEnd == end }
-      default:
-        let permission = Permission(permType: pick([.read, .write, .readwrite]), key: key, rangeEnd: end)
-        replica.apply(.authRoleGrantPermission(AuthRoleGrantPermissionRequest(name: role, perm: permission)))
-        if var list = model[role] {
-          Self.change(&list, granting: permission)
-          model[role] = list
-        }
-      }
-      let row: Bytes? = model[role].map { AuthRole(name: role.bytes, keyPermission: $0).encoded() }
-      #expect(replica.backend.get(.authRoles, role.bytes) == row)
-      let holders: [Key] = auth.users.filter { $0.value.record.hasRole(role) }.keys.sorted()
-      #expect(auth.users(withRole: Key(role)).sorted() == holders)
-      try expectFreshAnswers(for: pick(["v", "w"]))
-    }
   }
 }

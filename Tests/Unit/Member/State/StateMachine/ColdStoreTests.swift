@@ -49,11 +49,6 @@ import Testing
       { ($0.revision, $0.limit) = (1_190, 50) }, { $0.revision = 700 },
       { ($0.sortTarget, $0.sortOrder) = (.value, .descend) },
       { ($0.sortTarget, $0.sortOrder) = (.mod, .descend) },
-      {
-        $0.sortTarget = .value
-        $0.sortOrder = .ascend
-        $0.limit = 70
-      },
       { ($0.sortOrder, $0.limit) = (.descend, 20) }, { ($0.key, $0.rangeEnd) = ("k1003".bytes, []) },
     ]
     return changes.map { change in

@@ -56,7 +56,7 @@ import Testing
     let listing = try store.listing("/1/a", recursive: false)
     _ = try store.update("/1/a/x", value: "new")
     #expect(try before.map { try store.find($0.path) === $0 } == [false, true, true])
-    #expect(V2Event(clientLine: try listing.printed().text)?.node.nodes.map(\.value) == ["old", "old"])
+    #expect(listing().node.nodes.map(\.value) == ["old", "old"])
   }
 
   @Test func `a large directory is left to a thread, and its keys no longer expire`() throws {

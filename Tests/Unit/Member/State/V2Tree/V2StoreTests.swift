@@ -266,15 +266,15 @@ private let second: Int64 = 1_000_000_000
     #expect(copy.save() == store.save())
   }
 
-  @Test func `a listing that is printed later is the same`() throws {
+  @Test func `a listing that is sorted later is the same`() throws {
     let store = V2Store()
     for number in 0..<300 {
       _ = try store.set("/1/d/\(number % 7)/\(number * 7919 % 1000)", value: "\(number)")
     }
     _ = try store.set("/1/d/_hidden/x", value: "x")
     for recursive in [false, true] {
-      let listing = try store.listing("/1/d", recursive: recursive).printed().text
-      #expect(try listing == store.get("/1/d", recursive: recursive).clientLine())
+      let listing = try store.listing("/1/d", recursive: recursive)()
+      #expect(try listing == store.get("/1/d", recursive: recursive))
     }
     #expect(try store.get("/1/d", recursive: true, nodeLimit: 300) == nil)
     #expect(try store.get("/1/d", recursive: false, nodeLimit: 8) != nil)

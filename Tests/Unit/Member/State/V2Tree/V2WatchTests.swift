@@ -58,34 +58,6 @@ import Testing
     #expect(told() == [4, 5, 3, 1, 2, 0].map { "\(watchers[$0]):delete /1/d last" })
   }
 
-  @Test func `a removed directory is walked only if a key below it is watched`() throws {
-    for number in 0..<20 { for name in ["a", "ab"] { _ = try store.set("/1/\(name)/\(number)", value: "x") } }
-    let below = try watch("/1/ab/7")
-    _ = try store.delete("/1/a", recursive: true)
-    #expect(!store.hasNotifications)
-    _ = try store.delete("/1/ab", recursive: true)
-    #expect(told() == ["\(below):delete /1/ab last"])
-  }
-
-  @Test func `a write below a path queues nothing unless a watcher of it is recursive`() throws {
-    _ = try watch("/1/d")
-    store.removeWatcher(try watch("/1/d", recursive: true))
-    _ = try store.set("/1/d/a", value: "x")
-    #expect(!store.hasNotifications)
-  }
-
-  @Test func `an event below a path visits only its recursive watchers`() throws {
-    let plain = try (0..<50).map { _ in try watch("/1/d") }
-    let streams = try (0..<3).map { _ in try watch("/1/d", recursive: true, stream: true) }
-    store.removeWatcher(streams[2])
-    _ = try store.set("/1/d/a", value: "x")
-    #expect(store.nextNotifications(limit: 5).map(\.watcher) == [streams[0], streams[1]])
-    #expect(!store.hasNotifications)
-    _ = try store.update("/1/d")
-    _ = try watch("/1/d", recursive: true)
-    #expect(store.nextNotifications().map(\.watcher) == [streams[0], streams[1]] + plain)
-  }
-
   @Test func `expiry is an event too`() throws {
     let poll = try watch("/1/a")
     store.unixNow = 1_800_000_000_000_000_000
@@ -138,23 +110,18 @@ import Testing
     #expect(other.save() == store.save())
   }
 
-  @Test func `a watcher gets no event that was queued before it began`() throws {
+  /// A long poll that has its last event keeps its number until the notification was returned. No other watcher may
+  /// get that number before.
+  @Test func `a watcher's number is not given away while notifications for it wait`() throws {
     let poll = try watch("/1/a")
     _ = try store.set("/1/a", value: "x")
-    store.breakHistory()
+    let other = try watch("/1/b")
+    #expect(other != poll)
     store.removeWatcher(poll)
-    #expect(try watch("/1/a", since: 1) == poll)
-    #expect(told().isEmpty && store.watcherCount == 1)
-  }
-
-  @Test func `a write visits no watcher, and watchers may leave between the steps of a delivery`() throws {
-    let all = try (0..<6).map { _ in try watch("/1/a") }
-    _ = try store.set("/1/a", value: "x")
-    #expect(store.watcherCount == 6)
-    #expect(store.nextNotifications(limit: 2).map(\.watcher) == [all[0], all[1]])
-    for leaver in [2, 3, 5] { store.removeWatcher(all[leaver]) }
-    _ = try watch("/1/a")
-    #expect(told() == ["\(all[4]):set /1/a last"] && store.watcherCount == 1)
+    let third = try watch("/1/c")
+    #expect(third != poll && store.watcherCount == 2)
+    #expect(told().isEmpty)
+    #expect(try watch("/1/d") == poll)
   }
 
   @Test func `watchers of one path leave in any order`() throws {
@@ -167,24 +134,17 @@ import Testing
     #expect(store.watchersByPath.isEmpty && store.watcherCount == 0)
   }
 
-  @Test func `notifications are taken in pieces, and a burst ends no stream`() throws {
-    _ = try watch("/1", recursive: true, stream: true)
-    for number in 0..<(Limits.V2.unreadEvents * 5) { _ = try store.set("/1/a", value: "\(number)") }
+  @Test func `notifications are taken in pieces, and a watcher too far behind ends`() throws {
+    let stream = try watch("/1", recursive: true, stream: true)
+    for number in 0..<(Limits.V2.unreadEvents + 5) { _ = try store.set("/1/a", value: "\(number)") }
+    #expect(store.watcherCount == 0)
     let first = store.nextNotifications(limit: 3)
     #expect(first.map(\.event.node.value) == ["0", "1", "2"] && store.hasNotifications)
     let rest = store.nextNotifications()
-    #expect(rest.count == Limits.V2.unreadEvents * 5 - 3 && rest.allSatisfy { !$0.isLast })
-    #expect(!store.hasNotifications && store.watcherCount == 1)
-  }
-
-  @Test func `streams whose events cannot be delivered in time end without a gap, and others go on`() throws {
-    let quiet = try watch("/1/quiet", stream: true)
-    for _ in 0..<2_000 { _ = try watch("/1/a", stream: true) }
-    _ = try store.set("/1/quiet", value: "x")
-    for number in 0...(Limits.V2.owedDeliveries / 2_000) { _ = try store.set("/1/a", value: "\(number)") }
-    let all = store.nextNotifications()
-    #expect(all.count == 2_001 && all.dropFirst().allSatisfy { $0.isLast && $0.event.node.value == "0" })
-    #expect(store.watchers.indices == [quiet])
+    #expect(rest.count == Limits.V2.unreadEvents - 2)
+    #expect(
+      rest.last?.isMissed == true && rest.last?.isLast == true && rest.dropLast().allSatisfy { !$0.isLast })
+    #expect(!store.hasNotifications && !store.watchers.contains(stream))
   }
 
   @Test func `watchers hear what a snapshot tells of the time between, or end`() throws {

@@ -25,7 +25,7 @@ import Testing
 
   @Test func `a stream of many watchers closes in slices and hears nothing more`() throws {
     var world = WatchWorld()
-    world.hub.slice.watchers = 4
+    world.hub.slice.removals = 4
     let crowded = world.hub.openStream(now: start)
     for n in 0..<10 {
       _ = try world.hub.create(
@@ -33,7 +33,7 @@ import Testing
     }
     world.hub.requestProgress(on: crowded, into: &world.output)
     world.hub.closeStream(crowded)
-    #expect(world.hub.counters.streams == 0 && world.hub.counters.watchers == 10 && world.hub.hasCatchingUp)
+    #expect(world.hub.counters.streams == 0 && world.hub.counters.watchers == 6 && world.hub.hasCatchingUp)
     // Its number is not free yet. Changes, compactions and time do not affect its remaining watchers.
     let other = world.hub.openStream(now: start)
     #expect(other.index != crowded.index)
@@ -42,7 +42,7 @@ import Testing
     world.hub.compacted(to: world.hub.revision)
     world.hub.tick(now: start + .seconds(10_000), into: &world.output)
     world.hub.catchUp(from: world.history, into: &world.output)
-    #expect(world.hub.counters.watchers == 6)
+    #expect(world.hub.counters.watchers == 2)
     world.catchUpFully()
     #expect(
       world.hub.counters.watchers == 0 && world.hub.counters.slowWatchers == 0 && !world.hub.hasCatchingUp)
@@ -50,9 +50,9 @@ import Testing
     #expect(world.hub.openStream(now: start).index == crowded.index)
   }
 
-  @Test func `beyond the bytes of the output, watchers get their events from history`() throws {
+  @Test func `beyond the bytes of a turn, watchers get their events from history`() throws {
     var world = WatchWorld()
-    world.hub.slice.outputBytes = 15 * (Limits.Watch.eventOverheadBytes + 10)
+    world.hub.slice.bytesPerTurn = 15 * (Limits.Watch.eventOverheadBytes + 10)
     let stream = world.hub.openStream(now: start)
     for _ in 0..<10 { _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0) }
     for _ in 0..<3 {
@@ -65,85 +65,20 @@ import Testing
     #expect(world.received.count == 10 && world.received.values.allSatisfy { $0.map(\.main) == [2, 3, 4] })
   }
 
-  @Test func `the watchers of many streams get their progress in steps, each once an interval`() throws {
+  @Test func `very many watchers of a stream take turns for their progress, each once an interval`() throws {
     var world = WatchWorld(interval: .seconds(30))
-    world.hub.slice.watchers = 4
-    for id in 0..<3 as Range<Int64> {
-      let stream = world.hub.openStream(now: start)
-      for offset in 1...5 as ClosedRange<Int64> {
-        _ = try world.hub.create(
-          on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0, options: .progressNotify,
-          requestedID: id * 5 + offset)
-      }
-    }
-    world.hub.tick(now: start + .seconds(40), into: &world.output)
-    for _ in 0..<10 {
-      #expect(world.output.deliveries.count <= 4)
-      world.take()
-      world.hub.catchUp(from: world.history, into: &world.output)
-    }
-    #expect(world.progress.map(\.id).sorted() == Array(1...15) && !world.hub.hasCatchingUp)
-  }
-
-  @Test func `closed streams do not pile up while new watchers arrive`() throws {
-    let world = WatchWorld()
-    for _ in 0..<50 {
-      let stream = world.hub.openStream(now: start)
-      for _ in 0..<10 { _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0) }
-      world.hub.closeStream(stream)
-    }
-    #expect(world.hub.counters.watchers == 10)
-  }
-
-  @Test func `a write does not visit the watchers that are behind`() throws {
-    var world = WatchWorld()
-    let slow = world.hub.openStream(now: start)
-    let quick = world.hub.openStream(now: start)
-    for stream in Array(repeating: slow, count: 100) + [quick] {
-      _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: "b".bytes, startRevision: 0)
-    }
-    world.hub.setPaused(slow, true)
-    world.put("a")
-    world.put("a")
-    #expect(world.hub.hits.count == 1 && world.received["1/0"]?.count == 2)
-  }
-
-  @Test func `a large revision leaves only the watchers of its keys to history`() throws {
-    var world = WatchWorld()
-    world.hub.slice.matches = 5
+    world.hub.slice.progress = 4
     let stream = world.hub.openStream(now: start)
-    for key in ["a", "a", "a", "m", "z", "z", "z"] {
-      _ = try world.hub.create(on: stream, key: key.bytes, rangeEnd: [], startRevision: 0)
-    }
-    world.put("a", "z")
-    #expect(world.hub.counters.slowWatchers == 6)
-  }
-
-  @Test func `watchers with the same events share their encoding and previous pairs`() throws {
-    var world = WatchWorld()
-    world.put("a", "b")
-    let stream = world.hub.openStream(now: start)
-    for _ in 0..<5 {
+    for _ in 0..<9 {
       _ = try world.hub.create(
-        on: stream, key: "a".bytes, rangeEnd: "c".bytes, startRevision: 0, options: [.previousPair, .fragment])
+        on: stream, key: "a".bytes, rangeEnd: [], startRevision: 0, options: .progressNotify)
     }
-    world.write([("a", true), ("b", true)], publish: false)
-    world.hub.publish(Array(world.history.changes.suffix(2)), into: &world.output)
-    func encoding(_ delivery: WatchDelivery) -> WatchEncoding {
-      WatchEncoding(
-        delivery, of: world.output, header: ResponseHeader(), previous: world.history.previousRecord)
+    for second in 1...59 as ClosedRange<Int64> {
+      world.hub.tick(now: start + .seconds(second), into: &world.output)
+      #expect(world.output.deliveries.count <= 3)
+      world.take()
     }
-    try #require(world.output.deliveries.count == 5)
-    var shared = encoding(world.output.deliveries[0])
-    for delivery in world.output.deliveries.dropFirst() {
-      let isReused = shared.reuse(for: delivery)
-      let own = encoding(delivery)
-      #expect(isReused)
-      for limit in [1, 10_000] {
-        #expect(
-          shared.messages(limit: limit).map(shared.encoded) == own.messages(limit: limit).map(own.encoded))
-      }
-    }
+    #expect(world.progress.map(\.id).sorted() == Array(0..<9))
   }
 
   @Test func `empty and reversed ranges are refused`() {
@@ -171,7 +106,7 @@ import Testing
 
   @Test func `a change for many watchers is told to the first at once and to all once`() throws {
     var world = WatchWorld()
-    world.hub.slice.promptWatchers = 3
+    world.hub.slice.watchers = 3
     let stream = world.hub.openStream(now: start)
     for _ in 0..<10 {
       _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: "c".bytes, startRevision: 0)
@@ -313,13 +248,12 @@ import Testing
     world.hub.setPaused(stream, true)
     world.catchUpFully()
     #expect(world.received["0/0"]?.map(\.main) == [2, 3])
-    #expect(world.history.scannedRows <= 3, "nothing is scanned for a stream that cannot receive it")
     world.hub.setPaused(stream, false)
     world.catchUpFully()
     #expect(world.received["0/0"]?.map(\.main) == [2, 3, 4, 5, 6, 7])
   }
 
-  @Test func `many watchers behind are served by one scan, some at a time`() throws {
+  @Test func `many watchers behind are served by one scan, a thousand at a time`() throws {
     var world = WatchWorld()
     for n in 0..<100 { world.put(n == 50 ? "a" : "k\(n)") }
     let stream = world.hub.openStream(now: start)
@@ -329,7 +263,7 @@ import Testing
     }
     while world.hub.hasCatchingUp {
       world.hub.catchUp(from: world.history, into: &world.output)
-      #expect(world.output.deliveries.count <= Limits.Watch.watchersPerStep)
+      #expect(world.output.deliveries.count <= Limits.Watch.watchersPerChange)
       world.take()
     }
     #expect(world.history.scannedRows == 100)
@@ -374,7 +308,6 @@ import Testing
     world.history.incomplete = 2
     world.put("a", "c", "e")
     for _ in 0..<3 { world.catchUp() }
-    #expect(world.hub.hasCatchingUp && !world.hub.canCatchUp(from: world.history))
     #expect(world.received.keys.sorted() == ["0/2", "0/3"])
     world.history.incomplete = nil
     world.catchUpFully()

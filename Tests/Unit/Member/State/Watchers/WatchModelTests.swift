@@ -141,7 +141,7 @@ private struct ModelRun {
     world.hub.slice.rows = 1 + random.below(7)
     world.hub.slice.events = 1 + random.below(20)
     world.hub.slice.batchSize = 1 + random.below(6)
-    world.hub.slice.promptWatchers = [1, 3, 1_000][Int(seed % 3)]
+    world.hub.slice.removals = 1 + Int(seed % 3)
     world.hub.slice.watchers = [1, 2, 5, 1_000][Int(seed % 4)]
     world.hub.slice.matches = [3, 1_000, 1_000][Int(seed / 3 % 3)]
     // One slice of one watcher fits, but not those of all.
@@ -293,7 +293,7 @@ private struct ModelRun {
       }
       let probe = key(&random)
       var found: [Int32] = []
-      _ = probe.withSpan { index.match($0, into: &found) }
+      probe.withSpan { index.match($0, into: &found) }
       let expected = model.filter { _, range in
         if let end = range.end { return compareBytes(range.key, probe) <= 0 && compareBytes(probe, end) < 0 }
         return range.isOnward ? compareBytes(range.key, probe) <= 0 : range.key == probe

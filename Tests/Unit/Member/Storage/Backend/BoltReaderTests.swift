@@ -126,16 +126,17 @@ struct BoltReaderTests {
 
   /// The original's image with pages 2 to 5 in use and page 6 free. The list is on page 7.
   private func withFreeList(_ free: [UInt64]) -> Bytes {
-    var list = ByteWriter()
+    var list = Bytes()
     list.append(u64: 7)
     list.append(u16: BoltPage.freeList)
-    list.append(u16: UInt16(free.count + 2))
+    list.append(u16: UInt16(free.count))
     list.append(u32: 0)
     for page in [3, 4] + free { list.append(u64: page) }
-    list.pad(to: 4096)
+    list[10] = UInt8(free.count + 2)
+    list += Bytes(repeating: 0, count: 4096 - list.count)
     var meta = BoltMeta(pageBytes: 4096, root: 2, highWater: 8, transaction: 30)
     meta.freeList = 7
-    return meta.page(number: 0) + GoSnapshot.bytes[4096..<7 * 4096] + list.bytes
+    return meta.page(number: 0) + GoSnapshot.bytes[4096..<7 * 4096] + list
   }
 }
 

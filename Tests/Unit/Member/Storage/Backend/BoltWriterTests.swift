@@ -53,29 +53,6 @@ struct BoltWriterTests {
     }
   }
 
-  @Test(arguments: [1, 5_000])
-  func `a file without a digest is the same image, made in one pass`(count: Int) throws {
-    final class Counted: BoltSource {
-      let base: any BoltSource
-      var visits: Int = 0
-      init(_ base: any BoltSource) { self.base = base }
-      var bucketNames: [Bytes] { base.bucketNames }
-      func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
-        try base.scan(bucket, after: after) { key, value in
-          visits += 1
-          return visit(key, value)
-        }
-      }
-    }
-    let folder = TemporaryFolder()
-    let whole: Bytes = try image(of: manyRows(count))
-    let reader = try BoltReader(BoltFile(copying: whole))
-    let source = Counted(reader)
-    try SnapshotWriter(source).write(to: folder.file("image"), withDigest: false)
-    #expect(try folder.read("image") == whole)
-    #expect(try source.visits == SnapshotStatus(of: reader).totalKeys)
-  }
-
   @Test func `small buckets lie in line, byte for byte as the original writes them`() throws {
     let store = MemoryBackend()
     store.put(.cluster, "clusterVersion".bytes, "3.4.0".bytes)

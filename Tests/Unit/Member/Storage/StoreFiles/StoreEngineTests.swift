@@ -15,15 +15,6 @@ import Testing
     try engine.open(path: folder.file("db"), unsafeNoSync: true, log: .silent) {}
   }
 
-  @Test func `a pair that is written again counts once among the pending bytes`() throws {
-    let store = try open(engine(inMemory: false))
-    store.put(.authRoles, [1], Bytes(repeating: 1, count: 1_000))
-    let once: Int = store.pendingBytes
-    store.put(.authRoles, [1], Bytes(repeating: 2, count: 1_000))
-    #expect(store.pendingBytes == once)
-    store.close()
-  }
-
   @Test(arguments: [false, true])
   func `a store is there again after closing, also renumbered and defragmented`(inMemory: Bool) throws {
     let engine = engine(inMemory: inMemory)

@@ -108,7 +108,7 @@ final class MirroredStore {
   /// Carries out everything until nothing is left to do.
   func run() {
     while true {
-      repeat { mirror.catchUp() } while mirror.endTurn(now: now) || mirror.canCatchUp
+      while mirror.endTurn(now: now) {}
       deliver()
       let effects = mirror.removeEffects()
       if effects.isEmpty { return }

@@ -72,7 +72,7 @@ private final class V2Cluster {
       guard !isAway, let read = try? store.get("/1", recursive: true),
         let reply = V2Event(clientLine: read.clientLine(), index: read.etcdIndex)
       else { return mirror.callFailed(.unreachable, number: number, now: now) }
-      mirror.loaded(V2Copy(reply), head, number: number, now: now)
+      mirror.loaded(reply, head, number: number, now: now)
     case .confirm(let number):
       confirmations += 1
       if isAway { return mirror.callFailed(.unreachable, number: number, now: now) }

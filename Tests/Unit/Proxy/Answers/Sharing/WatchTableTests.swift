@@ -38,41 +38,6 @@ import Testing
     #expect(created == [.created(first, revision: 4), .created(second, revision: 4)])
   }
 
-  @Test func `watchers may join and leave during a fan-out, which has no gap if it is abandoned`() {
-    var (table, first) = begun()
-    let (second, _) = table.add(key, start: 0, wantsProgress: false)
-    let (third, _) = table.add(key, start: 0, wantsProgress: false)
-    #expect(table.events(1, at: [11], count: 1) == [.deliver(first, first: 0)])
-    let (late, _) = table.add(key, start: 11, wantsProgress: false)
-    let (new, _) = table.add(key, start: 0, wantsProgress: false)
-    #expect(table.pause(second) == [])
-    #expect([first, second, third, late, new].map(table.position) == [11, 10, 10, 10, 11])
-    var finished = table
-    #expect(finished.continueFanOut(1, count: 9) == [.deliver(third, first: 0), .deliver(late, first: 0)])
-    #expect(!finished.isFanningOut(1) && finished.start(of: 1) == 12)
-    table.lost([1])
-    #expect(table.continueFanOut(1, count: 9) == [] && table.start(of: 1) == 11)
-    _ = table.created(1, at: 11)
-    #expect(table.events(1, at: [11]) == [.deliver(third, first: 0), .deliver(late, first: 0)])
-  }
-
-  @Test func `a proof of progress advances the groups that it covers without visiting them`() {
-    var table = WatchTable()
-    let source = SourceProgress()
-    for (group, start) in [(1, 5), (2, 4)] as [(Int64, Int64)] {
-      _ = table.add(key, start: start, wantsProgress: false)
-      _ = table.created(group, at: 20, ProgressSubscription(source, earlierRequests: Int(group) - 1))
-    }
-    table.prove(source, to: 20, answeredRequests: 1, [])
-    #expect([1, 2].map(table.start) == [21, 4] && [1, 2].map(table.hasCaughtUp) == [true, false])
-    // A lower revision takes nothing back.
-    table.prove(source, to: 15, answeredRequests: 2, [1, 2])
-    #expect([1, 2].map(table.start) == [21, 16])
-    table.lost([1])
-    table.prove(source, to: 30, answeredRequests: 3, [])
-    #expect([1, 2].map(table.start) == [21, 31] && !table.hasCaughtUp(1))
-  }
-
   @Test func `a watcher that starts later skips earlier events`() {
     var (table, first) = begun()
     let (second, effects) = table.add(key, start: 15, wantsProgress: false)

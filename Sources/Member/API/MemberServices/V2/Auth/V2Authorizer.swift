@@ -33,7 +33,7 @@ struct V2Authorizer {
     case refused(RPCStatus)
   }
 
-  private var v3: AuthStore { api.stateMachine.auth }
+  private var v3: AuthStore { api.member.stateMachine.auth }
   var isEnforced: Bool { v3.isEnabled || store.isEnabled }
 
   /// Checks access to a key; everything is allowed while authentication is off. If too many password checks are waiting, the

@@ -6,97 +6,66 @@ import EtcdStateMachine
 import EtcdV2Tree
 
 /// Ends the v2 watches whose caller has a new password, or has lost the permission to read their key.
-///
-/// A change of the users begins a review, which visits all watches as deferred work. A watch that is about to get an event is checked
-/// ahead of its turn.
 final class V2WatchReview {
+  private struct Watch {
+    let call: V2Call
+    let key: String
+    let isRecursive: Bool
+  }
+
   /// Unowned: it owns this object.
   private unowned let api: V2API
-  private var watches: [V2Call] = []
-  /// The review has yet to visit the watches before this position.
-  private var unvisited: Int = 0
-  /// Counts the changes of the users.
-  private var reviewNumber: Int = 0
-  /// Its value when the current visit of all watches began.
-  private var visitedReview: Int = 0
-  /// The generations of the users of v2 and v3 that the review is about.
+  private var watches: [Watch] = []
+  /// The generations of the users of v2 and v3 at the last review.
   private var generations: (v2: UInt64, v3: UInt64) = (0, 0)
-  /// The roles that callers have in these generations.
-  private var knownRoles: [V2Caller: [V2Role]] = [:]
-  private lazy var job: DeferredWork = DeferredWork(api.loop) { [unowned self] in step() }
-  /// Releases finished calls. Runs only while watches are open.
-  private lazy var cleanup: Timer = Timer(api.loop) { [unowned self] in if unvisited == 0 { visitAll() } }
+  /// Runs only while watches are open.
+  private lazy var cleanup: Timer = Timer(api.loop) { [unowned self] in removeFinished() }
 
   init(_ api: V2API) { self.api = api }
 
   /// Keeps checking a watch that has been admitted, until its call is over.
   func add(_ call: V2Call, key: String, isRecursive: Bool) {
-    reviewIfUsersChanged()
     if watches.isEmpty { cleanup.every(Limits.Auth.v2WatchReviewInterval) }
-    call.permit = V2Permit(key: key, isRecursive: isRecursive, reviewNumber: reviewNumber)
-    watches.append(call)
+    watches.append(Watch(call: call, key: key, isRecursive: isRecursive))
   }
 
-  func reviewIfUsersChanged() {
-    let current: (v2: UInt64, v3: UInt64) = (api.tree.authGeneration, api.stateMachine.auth.generation)
-    guard exchange(&generations, with: current) != current else { return }
-    reviewNumber += 1
-    knownRoles = [:]
-    // A visit in progress goes on, so that frequent changes cannot keep it from reaching the last watch.
-    if unvisited == 0 { visitAll() }
-  }
-
-  private func visitAll() {
-    guard !watches.isEmpty else { return }
-    unvisited = watches.count
-    visitedReview = reviewNumber
-    job.wake()
-  }
-
-  private func step() -> Bool {
-    for _ in 0..<Limits.V2.stepWatchers where unvisited > 0 {
-      let call: V2Call = watches[unvisited - 1]
-      review(call)
-      unvisited -= 1
-      guard call.isOver else { continue }
-      watches.swapAt(unvisited, watches.count - 1)
-      watches.removeLast()
-    }
-    if unvisited > 0 { return true }
-    knownRoles = [:]
+  private func removeFinished() {
+    watches.removeAll { $0.call.isOver }
     if watches.isEmpty { cleanup.cancel() }
-    if visitedReview != reviewNumber { visitAll() }
-    return false
   }
 
-  /// Checks one watch, unless the users are as they were at its last check.
-  func review(_ call: V2Call) {
-    reviewIfUsersChanged()
-    guard !call.isOver, let permit: V2Permit = call.permit, permit.reviewNumber != reviewNumber else { return }
-    call.permit?.reviewNumber = reviewNumber
-    guard api.authorizer.isEnforced, !api.authorizer.isBelowKnownToken(permit.key) else { return }
-    guard let caller: V2Caller = call.caller else { return identify(call, permit) }
-    let roles: [V2Role] = knownRoles[caller] ?? api.authorizer.roles(of: caller)
-    knownRoles[caller] = roles
-    end(call, permit, unlessPermitted: caller, roles)
+  /// Call it before events are sent, so that none that follows a revocation is.
+  func reviewIfUsersChanged() {
+    let current: (v2: UInt64, v3: UInt64) = (api.tree.authGeneration, api.member.stateMachine.auth.generation)
+    guard exchange(&generations, with: current) != current, api.authorizer.isEnforced else { return }
+    var known: [V2Caller: [V2Role]] = [:]
+    for watch in watches where !watch.call.isOver && !api.authorizer.isBelowKnownToken(watch.key) {
+      guard let caller: V2Caller = watch.call.caller else {
+        identify(watch)
+        continue
+      }
+      let roles: [V2Role] = known[caller] ?? api.authorizer.roles(of: caller)
+      known[caller] = roles
+      end(watch, unlessPermitted: caller, roles)
+    }
   }
 
   /// Checks the credentials of a watch that began while authentication was off.
-  private func identify(_ call: V2Call, _ permit: V2Permit) {
-    guard !exchange(&call.isHeld, with: true) else { return }
-    api.authorizer.identify(call) { [self] caller in
-      guard let caller else { return api.watches.revoke(call) }
-      call.caller = caller
-      end(call, permit, unlessPermitted: caller, api.authorizer.roles(of: caller))
-      call.isHeld = false
-      call.whenDrained?()
+  private func identify(_ watch: Watch) {
+    guard !exchange(&watch.call.isHeld, with: true) else { return }
+    api.authorizer.identify(watch.call) { [self] caller in
+      guard let caller else { return api.watches.revoke(watch.call) }
+      watch.call.caller = caller
+      end(watch, unlessPermitted: caller, api.authorizer.roles(of: caller))
+      watch.call.isHeld = false
+      watch.call.whenDrained?()
     }
   }
 
-  private func end(_ call: V2Call, _ permit: V2Permit, unlessPermitted caller: V2Caller, _ roles: [V2Role]) {
+  private func end(_ watch: Watch, unlessPermitted caller: V2Caller, _ roles: [V2Role]) {
     let isPermitted: Bool = api.authorizer.permits(
-      caller, roles, permit.key, isWrite: false, recursive: permit.isRecursive)
-    if isPermitted, !api.authorizer.isRevoked(call) { return }
-    api.watches.revoke(call)
+      caller, roles, watch.key, isWrite: false, recursive: watch.isRecursive)
+    if isPermitted, !api.authorizer.isRevoked(watch.call) { return }
+    api.watches.revoke(watch.call)
   }
 }
