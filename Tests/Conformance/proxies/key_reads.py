@@ -203,10 +203,11 @@ def passwords(score):
         enable_users(direct)
         score.check("a challenge", until(lambda started=started: all(front.get("/kv/k").get("www-authenticate") for front in started)))
         score.equal("passwords and permissions", [read(), read("wrong"), read(target="/kv/other")], [[b"v"] * 3, [401] * 3, [403] * 3])
-        later = {"x-later": "A header after the password has to move when the password is removed."}
-        statuses = [front.get("/kv/k?wait=100ms", authorization=basic("app"), **{"if-none-match": front.get("/kv/k", authorization=basic("app")).get("etag")},
-                              **later).status for front in started]
-        score.equal("a wait with further headers", statuses, [304] * 3)
+        for front in started:
+            tag = front.get("/kv/k", authorization=basic("app")).get("etag")
+            # The proxy removes the password, so it has to move the headers that follow.
+            fields = {"authorization": basic("app"), "if-none-match": tag, "x-later": "x" * 70}
+            score.equal(front.name + ": a wait with headers after the password", front.get("/kv/k?wait=100ms", **fields).status, 304)
         # The second thread of the plain proxy may not have logged in yet, and the mirror has a login of its own.
         assert until(lambda started=started: started[2].metric("etcd_proxy_mirror_following"))
         before = logins()

@@ -123,7 +123,7 @@ def signals(score: Score) -> None:
     os.write(keyboard, b"typed\ntyped\n")
     score.equal("the command reads its terminal, and gets Ctrl-C once", (first + holder.process.stdout.read(), holder.end()[0]), ("interrupted\ntyped\n", 0))
 
-    # The command signals etcdctl as early as it can. A shell could lose a SIGINT that arrives while it executes another program.
+    # The command signals etcdctl as early as it can. It waits with `read`, because a shell can lose a SIGINT during `exec`.
     for attempt in range(10):
         holder = Holder(server, "lock", "sent", "--", "sh", "-c", "kill -INT $PPID; echo $$; read line </dev/tty", lines=0,
                         wrapper=("setsid", "--ctty", "--wait", "env", "--default-signal"), stdin=pty.openpty()[1])

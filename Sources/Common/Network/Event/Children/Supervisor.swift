@@ -65,7 +65,7 @@ package final class Supervisor {
     let lists: [ExecList] = [command, environment.entries].map(execList)
     defer { lists.forEach(freeExecList) }
     let ownsOrphans: Bool = traits.contains(.ownsOrphans)
-    // Before the child exists, because it may at once cause a signal that is meant for it.
+    // A signal can arrive as soon as the child runs, and `forward` must then know who sent it.
     if ownsOrphans, let loop, Reaper.isInit(on: loop) { Self.keyboardSignals.forEach(SignalOrigin.observe) }
     let orphans: ProcessTree.Orphans =
       !ownsOrphans ? .none : Reaper.adoptsOthers ? .marked(environment.added) : .all
